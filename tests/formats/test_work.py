@@ -5,6 +5,7 @@ import datetime
 import hashlib
 import json
 import os
+import shutil
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -32,8 +33,11 @@ from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.services import StepRun
+from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import read_settings
+
+FIXTURES = Path(__file__).with_name("fixtures")
 
 
 def evaluate(code):
@@ -94,6 +98,23 @@ def test_javascript_contexts_open_and_then_keep_their_types(stored):
             run.send("code", {})
             assert run.wait(PATIENCE_S)
             assert run.values("out") == [[1.5, "00ff", 86400000, ["a"], seen]]
+
+
+def test_a_context_value_with_an_object_at_two_places_opens():
+    pump, plant = {"n": 1}, decode((FIXTURES / "shared-context-value.msgpack").read_bytes())
+    assert (plant["list"], plant["byId"].kind, plant["byId"].held) == ([pump], "map", [["p", pump]])
+    assert plant["list"][0] is plant["byId"].held[0][1]
+
+
+@pytest.mark.integration
+def test_context_keys_that_were_saved_with_a_common_object_still_share_it(tmp_path):
+    flow = Flow()
+    code = "flow.get('current').n++; return {payload: flow.get('all')[0]}"
+    flow.add("function", id="code", func=code) >> flow.add("debug", id="out")
+    with flow.run(state=shutil.copy(FIXTURES / "shared-context-keys.state", tmp_path)) as run:
+        run.send("code", {})
+        assert run.wait(PATIENCE_S)
+        assert run.values("out") == [{"n": 2}]
 
 
 @since(1)

@@ -3,7 +3,7 @@
 import pytest
 from nodered.function_bodies import ORDINARY
 
-from vgd_kernel.model.js.fast_path import differences, restart_losses
+from vgd_kernel.model.js.fast_path import differences, restart_losses, timer_flags
 
 LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
@@ -58,6 +58,15 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         ["const {payload} = msg; ready.then(() => node.warn(payload.t + 1)); return msg"],
         ["node.send(msg, false)\nawait sleep(1)\nreturn {payload: 'flag ' + msg.flag}"],
         ["global.get('log')(this)"],
+        ["if (typeof st === 'undefined') st = {n: 0}; msg.payload = st", "msg.payload.n++"],
+        [{"type": "function", "initialize": "st = {}", "func": "msg.a = st"}, "msg.a.n = 1"],
+        ["msg.head = msg.frame.slice(0, 2)", "msg.head.swap16()"],
+        [
+            "const b = new ArrayBuffer(4); flow.set('o', [new Int8Array(b)])",
+            "flow.get('o')[0][0]++",
+        ],
+        ["msg.payload = flow.get('all'); node.warn(flow.get('all')[0])", {"type": "sort"}],
+        ["context.global.k = (context.global.k || 0) + 1"],
         ["if (!(flow.get('all') instanceof Array)) flow.set('all', [])"],
         ["msg.payload = {toJSON() { return 1 }}"],
         ["msg.payload = {get n() { return 1 }}"],
@@ -75,14 +84,33 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
     [
         ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
         ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
-        ("const p = {n: 0}; flow.set('all', [p]); flow.set('cur', p)", "all, cur"),
-        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", "set: busy"),
+        ("const b = new ArrayBuffer(4); flow.set('o', [new Int8Array(b)])", "bytes, in: o"),
+        ("context['a'] = 1; Object.assign(flow, {b: 1})", "context.a, flow"),
+        ("flow.set('door', 'open'); setTimeout(() => { flow.set('door', 'shut') }, 5)", ": door"),
+        ("const s = flow.get('s'); s.busy = true; setTimeout(() => { s.busy = false }, 5)", ": s"),
+        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ""),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
     ],
 )
 def test_what_a_restart_loses_is_named(code, names):
-    losses = list(restart_losses(tab(code)[0], shows_copies=True))
+    losses = list(restart_losses(tab(code)[0]))
     assert [names in text for text, _ in losses] == [True] * bool(names)
+
+
+@pytest.mark.parametrize(
+    ("code", "flags"),
+    [
+        ("context.set('a', true); setTimeout(() => context.set('a', false), 5)", [("node", "a")]),
+        ("if (!flow.get('a')) { setInterval(() => { f() }); flow.set('a', 1) }", [("flow", "a")]),
+        ("flow.set('a', true); try { await f() } finally { flow.set('a', null) }", [("flow", "a")]),
+        ("if (!flow.get('a')) { flow.set('a', true) }; setTimeout(f) // {", []),
+        ("if (!flow.get('a')) { await f(); flow.set('a', true) }", []),
+        ("flow.set('alarm', true); setTimeout(f)", []),
+        ("flow.set('on', true); flow.set('on', false)", []),
+    ],
+)
+def test_a_flag_that_stands_for_a_timer_is_recognized(code, flags):
+    assert list(timer_flags(tab(code)[0])) == flags
 
 
 def test_tabs_count_together_only_if_something_connects_them():

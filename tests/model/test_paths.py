@@ -147,6 +147,15 @@ def test_nothing_is_set_below_a_value_that_holds_no_properties(value: Any) -> No
     assert msg == {"a": value}
 
 
+def test_setting_the_length_of_a_list_resizes_it() -> None:
+    msg = {"a": [1, 2, 3]}
+    for length, after in (("1", [1]), (2, [1, None])):
+        paths.set(msg, "a.length", length)
+        assert msg == {"a": after}
+    with pytest.raises(ExpressionError, match="Invalid array length"):
+        paths.set(msg, "a.length", -1)
+
+
 def test_deleting_takes_an_item_out_of_a_list() -> None:
     msg = {"a": [1, 2, 3], "b": {"c": 1}}
     assert paths.delete(msg, "a[1]")

@@ -148,6 +148,8 @@ class FakeContext(CooperationMixin):
         """Record a completed message."""
         self.completed.append(msg)
 
+    refresh = None
+
     def done_all(self, msgs: Iterable[Message]) -> None:
         """Record completed messages."""
         self.completed.extend(msgs)

@@ -1,5 +1,6 @@
 """What users are told about the engine of a function, and how they repair a stored context."""
 
+import itertools
 import json
 
 import pytest
@@ -105,7 +106,7 @@ async def test_a_waiting_message_keeps_its_types_over_a_restart(make_palette, tm
 
 
 @pytest.mark.asyncio
-async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path):
+async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path, caplog):
     entries = joining(
         """context.count = 1;
         const plant = context.get('plant') || {};
@@ -114,12 +115,143 @@ async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_pat
         msg.payload = plant""",
         "each => 1",
     )
+    entries[0] |= {"name": "Plant", "initialize": "context.set('f', () => 1)"}
+    entries[1]["build"], entries[2]["func"] = "merged", ""
     async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
         flow.run.send("f", {})
         await flow.ask("f")
         log = "\n".join(flow.log)
     assert "A restart does not restore context.count" in log
-    assert "It holds copies" in log
+    assert "It sends copies" in log
+    assert """Could not save 'f' in the context of "Plant":""" in caplog.text
+
+
+COUNTS = """const pump = flow.get(msg.topic) || {n: 0};
+flow.set(msg.topic, pump);
+pump.n += msg.payload;
+return msg.quiet ? null : {topic: msg.topic, payload: pump}"""
+JOIN = {"type": "join", "mode": "custom", "count": "2"}
+DELAY = {"type": "delay", "pauseType": "delay", "timeout": "100", "timeoutUnits": "seconds"}
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("is_durable", [False, True])
+async def test_nodes_that_hold_messages_in_python_send_current_objects(
+    make_palette, tmp_path, is_durable
+):
+    holders = {
+        "delay": DELAY,
+        "array": JOIN | {"build": "array", "count": "3"},
+        "object": JOIN | {"build": "object", "count": "3"},
+    }
+    entries = [
+        FUNCTION | {"id": f"to {id}", "func": COUNTS, "wires": [[id, "late"]]} for id in holders
+    ]
+    entries += [fields | {"id": id, "wires": [["out"]]} for id, fields in holders.items()]
+    entries += [DELAY | {"id": "late", "wires": [["out"]]}]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        if is_durable:
+            flow.run.custody.enable()
+
+        async def payloads(id, count, **msg):
+            flow.messages.clear()
+            flow.run.send(id, msg)
+            await flow.until(lambda: len(flow.messages) == count)
+            return [each["payload"] for each in flow.messages]
+
+        for id in holders:
+            for topic, more, quiet in (("a", 0, False), ("b", 0, False), ("a", 5, True)):
+                flow.run.send(f"to {id}", {"topic": id + topic, "payload": more, "quiet": quiet})
+        await until(lambda: flow.run.contexts.read("t").get("objecta") == {"n": 5})
+        await until(lambda: len([*flow.run.contexts.holders["late"][0]()]) == 6)
+        assert await payloads("delay", 2, flush=True) == [{"n": 5}, {"n": 0}]
+        assert await payloads("late", 6, flush=True) == [{"n": 0}] * 6  # a later wire gets clones
+        assert await payloads("array", 1, payload=1) == [[{"n": 5}, {"n": 0}, 1]]
+        joined = {"objecta": {"n": 5}, "objectb": {"n": 0}, "c": 1}
+        assert await payloads("object", 1, payload=1, topic="c") == [joined]
+        assert flow.log == []
+
+
+@pytest.mark.asyncio
+async def test_an_object_under_several_keys_is_one_object_after_a_restart(make_palette, tmp_path):
+    code = """if (!flow.get('all')) {
+        const pump = {n: 0};
+        flow.set('all', new Map([['p', pump]]));
+        context.set('current', pump);
+        global.set('active', new Set([pump]));
+        flow.set('equal', {n: 0});
+      }
+      context.get('current').n++;
+      if (msg.payload) return {payload: [flow.get('all').get('p'), ...global.get('active'),
+        flow.get('equal')].map(each => each.n)};"""
+    palette, entries = make_palette(), [FUNCTION | {"func": code}]
+    for n in (1, 2, 3):
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            answers = [each["payload"] for each in await flow.ask("f", n != 2)]
+            assert (answers, flow.log) == ([[n, n, 0]] * (n != 2), [])
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("more", ["", "this"])
+async def test_a_restart_releases_a_lock_that_a_timer_would_have_released(make_palette, more):
+    code = """if (context.get('busy')) return {payload: 'ignored'};
+      context.set('busy', true);
+      setTimeout(() => context.set('busy', false), 1);
+      return {payload: flow.get('total')};"""
+    saved = {"version": 2, "contexts": {"memory": {"f:t": {"busy": True}, "t": {"total": 1}}}}
+    async with make_palette().run([FUNCTION | {"func": code + more}], snapshot=saved) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == 1
+        assert flow.log == ["Its timers ended when it restarted, so the flag 'busy' was deleted."]
+
+
+@pytest.mark.asyncio
+async def test_sorting_an_array_of_the_context_sorts_the_stored_array(make_palette, tmp_path):
+    code = """if (!flow.get('a')) flow.set('a', [2, 1]);
+      return {payload: flow.get('a'), was: flow.get('a')[0]}"""
+    sort = {"id": "s", "type": "sort", "targetType": "msg", "wires": [["out"]]}
+    entries = [FUNCTION | {"func": code, "wires": [["s"]]}, sort]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert [(await flow.ask("f"))[0]["was"] for _ in range(2)] == [2, 1]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("keeps_state", [False, True])
+async def test_a_rate_limit_and_a_trigger_send_clones(make_palette, tmp_path, keeps_state):
+    holders = [
+        {"id": "rate", "type": "delay", "pauseType": "rate", "rate": "1000"},
+        {"id": "last", "type": "trigger", "op1type": "nul", "op2type": "payl", "duration": "1"},
+    ]
+    entries = [FUNCTION | {"id": "g", "func": "msg.payload.n += 100; return msg"}]
+    for holder in holders:
+        sender = {"id": f"to {holder['id']}", "func": COUNTS, "wires": [[holder["id"]]]}
+        entries += [FUNCTION | sender, holder | {"wires": [["g"]]}]
+    persister = FilePersister(tmp_path / "state") if keeps_state else None
+    async with make_palette().run(entries, persister=persister) as flow:
+        assert ("rate" in flow.run._starter.hosts.islands.hosted) != keeps_state
+        for id, n in itertools.product(("rate", "last"), (101, 102)):
+            assert (await flow.ask(f"to {id}", 1, topic=id))[0]["payload"] == {"n": n}
+
+
+@pytest.mark.asyncio
+async def test_a_function_gets_a_new_copy_of_a_json_variable(make_palette):
+    env = [{"name": "CFG", "type": "json", "value": '{"n": 0}'}]
+    code = "return {payload: ++env.get('CFG').n}"
+    entries = [
+        {"id": "group", "type": "group", "env": env},
+        FUNCTION | {"func": code, "g": "group"},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert [(await flow.ask("f"))[0]["payload"] for _ in range(2)] == [1, 1]
+
+
+@pytest.mark.asyncio
+async def test_properties_of_the_global_context_outlast_their_function(make_palette):
+    entries = [FUNCTION | {"func": "return {payload: context.global.k = -~context.global.k}"}]
+    async with make_palette().run(entries) as flow:
+        await flow.ask("f")
+        await flow.deploy([])
+        await flow.deploy(entries)
+        assert (await flow.ask("f"))[0]["payload"] == 2
 
 
 RESTORED = """if (!flow.get('plant')) {
@@ -171,7 +303,7 @@ async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette):
         await flow.deploy(entries)
         assert (await flow.ask("f"))[0]["payload"] == [1, 2, 3]
         (restarted, deleted) = flow.log
-    assert "Unmodified functions change their engine" in restarted
+    assert "Unmodified nodes change their engine" in restarted
     assert "'lib' has a function" in deleted
 
 
@@ -197,3 +329,4 @@ async def test_a_broker_restarts_when_its_nodes_change_their_engine(make_palette
             entry | {"func": "this"} if entry["id"] == "f" else entry for entry in before
         ]), "nodes")  # fmt: skip
         assert {"b", "m"} <= set(deployed.stopped)
+        assert any("mqtt" in line and "connections close" in line for line in flow.log)

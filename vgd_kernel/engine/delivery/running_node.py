@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from types import CellType
 from typing import Any
@@ -44,12 +44,14 @@ class RunningNode:
         fire: The inbox for its due timers.
         samples: None until something has been measured.
         refuse: If set, takes the messages sent to the plan's dead ends.
+        refresh: See `PlatformContext.refresh`.
         on_given: If set, sees the messages that arrive without a wire.
     """
 
     __slots__ = (
         "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
-        "part_ids", "plan", "ports", "refuse", "samples", "sent_before", "taps", "target",
+        "part_ids", "plan", "ports", "refresh", "refuse", "samples", "sent_before", "taps",
+        "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -68,6 +70,7 @@ class RunningNode:
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
         self.refuse: Refuse | None = None
+        self.refresh: Callable[[Iterable[Message]], None] | None = None
 
     @property
     def type(self) -> str:

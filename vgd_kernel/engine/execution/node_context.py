@@ -76,10 +76,21 @@ class NodeContext(CooperationMixin):
         self.outputs: tuple[Send, ...] = tuple(port.send for port in node.ports)
         if node.part_ids is not None and node.part_ids.is_stream:
             self.outputs = tuple(map(node.part_ids.sending, self.outputs, count()))
+        if node.plan.builtin_type in ("batch", "delay", "sort", "trigger"):
+            self.outputs = tuple(partial(self._send_current, send) for send in self.outputs)
         self.send: Send = self.outputs[0] if self.outputs else _drop
         self._emit: Emit | None = None
         self.now, self.time = world.clock.now, world.clock.time
         self.random, self.new_id = world.rng.random, world.new_id
+
+    def _send_current(self, send: Send, msg: Message) -> None:
+        if self._node.refresh is not None:
+            self._node.refresh((msg,))
+        send(msg)
+
+    @property
+    def refresh(self) -> Callable[[Iterable[Message]], None] | None:
+        return self._node.refresh
 
     @property
     def commons(self) -> SharedRunState:

@@ -7,6 +7,7 @@ if necessary. Flow and global contexts are preserved.
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import cast
@@ -40,6 +41,9 @@ from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
+
+_MOVE_MATTERS = re.compile(r"function|inject|exec|link call|http req|mqtt|tcp|udp|websocket")
+"""The types that lose something when they restart."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -331,9 +335,10 @@ class Deployer:
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
         known = set(self._world.plan.problems)
         moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
-        if names := ", ".join(str(node) for node in moved if node.plan.builtin_type == "function"):
-            text = "change their engine and restart, without their timers and context.x values"
-            self._world.reports.log(None, "warn", f"Unmodified functions {text}: {names}.")
+        if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
+            text = "Their timers end, their connections close, and context.x values are lost"
+            text = f"Unmodified nodes change their engine and restart: {names}. {text}."
+            self._world.reports.log(None, "warn", text)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
         self.report_bad_configs(known)

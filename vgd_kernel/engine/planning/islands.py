@@ -81,11 +81,13 @@ class Islands:
         reasons: Why, by the id of the tab; nodes on no tab count as the tab ``""``.
         hosted: Ids of the nodes that Node.js runs.
         warnings: Where the result may differ from Node-RED's, now or after a restart.
+        refreshed: Python nodes that hold copies of objects which Node.js may change meanwhile.
     """
 
     reasons: Mapping[str, str] = field(default_factory=dict)
     hosted: frozenset[str] = frozenset()
     warnings: tuple[Problem, ...] = ()
+    refreshed: frozenset[str] = frozenset()
 
     def engines(self, plan: Plan) -> dict[str, TabEngine]:
         python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
@@ -108,7 +110,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     warnings = [
         _warning(node, *loss)
         for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
-        for loss in restart_losses(node.entry, shows_copies=id in inexact)
+        for loss in restart_losses(node.entry)
     ]
     if not (inexact or demand or plan.has_guests or guarantees.in_node_red):
         return Islands(warnings=tuple(warnings))
@@ -132,13 +134,35 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
             warnings.append(_warning(plan.nodes[id], text, advice))
     shared = [id for id in islands.hosted if inexact.get(id) in (SHARED, CAPTURED)]
     sharing = {_tab(plan, plan.nodes[id]) for id in shared}
-    for id, node in plan.nodes.items():
-        kind, receivers = node.builtin_type, {each for port in node.wires for each in port}
-        copies = kind == "join" or (kind in ("delay", "trigger") and receivers - islands.hosted)
-        if copies and id not in islands.hosted and _tab(plan, node) in sharing:
-            text = "It holds copies. Unlike in Node-RED, later changes to an object miss them"
+    in_python = (node for id, node in plan.nodes.items() if id not in islands.hosted)
+    holders = [node for node in in_python if _holds_objects(node) and _tab(plan, node) in sharing]
+    for node in holders:
+        is_nested = node.entry.get("build") == "merged" or "." in node.entry.get("property", "")
+        if is_nested or node.entry.get("op2type") in ("flow", "global"):
+            text = "It sends copies. Unlike in Node-RED, they do not share changes with the context"
             warnings.append(_warning(node, text, "Read current values from the context after it."))
-    return replace(islands, warnings=tuple(warnings))
+    return replace(islands, warnings=tuple(warnings), refreshed=frozenset(n.id for n in holders))
+
+
+def is_holding(node: NodePlan) -> bool:
+    """Return whether a node has state between messages; one that sorts arrays has none."""
+    return node.builtin_type in HOLDING and getattr(node.config, "targetType", "") != "msg"
+
+
+def _holds_objects(node: NodePlan) -> bool:
+    """Return whether Node-RED's version of a node holds the objects of a message, not a clone."""
+    if node.builtin_type == "trigger":
+        return node.entry.get("op2type") not in ("pay", "payl", "nul")
+    return node.builtin_type in ("batch", "delay", "join", "sort") and not _is_queue(node.entry)
+
+
+def _is_queue(delay: Entry) -> bool:
+    return delay.get("pauseType") == "rate" and not delay.get("drop")
+
+
+def sends_clones(entry: Entry) -> bool:
+    """Return whether a node that may stay in Python sends clones of its inputs in Node-RED."""
+    return entry["type"] in ("join", "split", "trigger") or _is_queue(entry)
 
 
 def _warning(node: NodePlan, text: str, advice: str) -> Problem:
@@ -191,7 +215,7 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
         return is_plain and not awaits_commits and not guarantees.guards_code
     if kind == "inject":  # only an interval is frequent enough for its crossings to matter
         return bool(entry.get("repeat")) or uses_global(entry, in_subflow=False)
-    if kind in HOLDING or (kind == "switch" and _remembers(entry)):
+    if is_holding(node) or (kind == "switch" and _remembers(entry)):
         return not (guarantees.keeps_state or guarantees.is_deployed)
     if kind in FILE_TYPES:
         return not guarantees.has_folder

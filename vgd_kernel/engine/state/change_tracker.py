@@ -16,7 +16,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Protocol, cast
 
-from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.contexts import GLOBAL, RUN, Contexts
 from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.message import UNDEFINED
@@ -111,6 +111,7 @@ class ChangeTracker:
         self._encode_plain, self._encode_typed = encode, encode_typed or encode
         self._encode_context = encode_context or encode
         self._inexact: set[str] = set()  # what has been reported
+        self._node = ""  # whose messages are being encoded
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
         for kind, name, key in known:
@@ -189,7 +190,7 @@ class ChangeTracker:
         encode = self._encode_any if is_owed or custody.hides_messages else self._encode
         encoded = []
         for piece in pieces:
-            key = id(piece["msg"]), piece["crashes"], is_owed
+            key, self._node = (id(piece["msg"]), piece["crashes"], is_owed), piece["node"]
             try:
                 data = known[key][1] if key in known else encode(piece)
             except ValueError as error:
@@ -217,7 +218,7 @@ class ChangeTracker:
         held: Callable[[], Iterable[Any]],
         encode: Callable[[Any], bytes | None] | None = None,
     ) -> list[tuple[Key, bytes | None]]:
-        log = self._logs.pop(name, None) or HeldLog()
+        log, self._node = self._logs.pop(name, None) or HeldLog(), name
         changes = log.changes(held, encode or partial(self._encoded_piece, name))
         if log:
             self._logs[name] = log
@@ -228,9 +229,12 @@ class ChangeTracker:
             return self._encode_typed(value)
         except ValueError as error:
             data = self._encode_plain(value)
-            if str(error) not in self._inexact:
-                self._inexact.add(str(error))
-                self._warn(f"A waiting message will be plain data after a restart: {error}")
+            where = f"A message that waits at {self._contexts.describe(self._node)}"
+            if (
+                text := f"{where} will be plain data after a restart: {error}"
+            ) not in self._inexact:
+                self._inexact.add(text)
+                self._warn(text)
             return data
 
     def _encode_any(self, piece: Any) -> bytes:
@@ -290,10 +294,11 @@ class ChangeTracker:
             yield key, data
 
     def _encoded(self, key: Key, value: Any) -> bytes | None:
-        why = f"its key {key[2]!r} is not a string"
+        why, self._node = f"its key {key[2]!r} is not a string", key[1]
         if isinstance(key[2], str):
             try:
-                data = (self._encode if key[0][0] == ":" else self._encode_context)(value)
+                is_context = key[0][0] != ":" or key[1] == RUN
+                data = (self._encode_context if is_context else self._encode)(value)
             except OversizeError as error:
                 why = str(error)
             except ValueError as error:
@@ -322,7 +327,11 @@ class ChangeTracker:
     def _report(self, key: Key, why: str) -> None:
         if key not in self._refusals:
             self._refusals[key] = why
-            where = f"the state of {key[1]}" if key[0] == STATES else f"the context {key[1]}"
+            kind, owner = (
+                "state" if key[0] == STATES else "context",
+                self._contexts.describe(key[1]),
+            )
+            where = "the global context" if owner == GLOBAL else f"the {kind} of {owner}"
             what = "the buffered data" if key[2] == HELD else repr(key[2])
             self._warn(f"Could not save {what} in {where}: {why}")
 

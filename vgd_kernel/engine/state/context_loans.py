@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
-from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.contexts import RUN, Contexts
 from vgd_kernel.engine.state.snapshot import has_live_object
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.runtime.context_stores import ScopeId
@@ -104,7 +104,13 @@ class Loans:
             "context.keys": self._keys,
             "context.take": self._take,
             "context.save": self.save,
+            "context.share": self._share,
+            "context.sharing": lambda: self._contexts.states.get(RUN, {}).get("sharing", []),
         }
+
+    def _share(self, *records: Any) -> None:
+        """Store the values that have objects in common as one, which preserves that."""
+        self._contexts.states[RUN] = {"sharing": list(records)} if records else {}
 
     def _open(self, name: str, scope: ScopeId) -> list[str] | None:
         if _is_shared(self._contexts.stores[name]):

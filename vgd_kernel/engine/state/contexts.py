@@ -31,6 +31,9 @@ logger = logging.getLogger(__name__)
 
 GLOBAL: ScopeId = "global"
 
+RUN = ""
+"""The ID under which `Contexts.states` has the state that belongs to no node."""
+
 MEMORY = "memory"
 """Node-RED's name for the only store when none are configured."""
 
@@ -229,7 +232,7 @@ class Contexts:
                     if scope not in known:
                         store.remove(scope)
         for id in tuple(self.states):
-            if id not in flow.nodes:
+            if id not in flow.nodes and id != RUN:
                 del self.states[id]
         for scope in tuple(self._scopes):
             if scope != GLOBAL:
@@ -242,6 +245,14 @@ class Contexts:
             container = str(entry.get("z") or "")
             yield container
             yield self.node_scope(id, container)
+
+    def describe(self, id: str) -> str:
+        """Return the name of a scope's or state's owner, for messages."""
+        own, _, around = id.rpartition(":")
+        nodes, tab = self._flow.nodes, self._flow.containers.get(id)
+        entry = tab.entry if tab else nodes.get(f"{around}-{own}") or nodes.get(own or id, {})
+        name = entry.get("name") or entry.get("label")
+        return f'"{name}"' if name else str(entry.get("id", id))
 
     def fingerprint(self, id: str) -> str:
         """Return a digest of a node's settings; empty if there is no such node."""

@@ -8,9 +8,11 @@ import threading
 import time
 from contextlib import suppress
 from pathlib import Path
+from typing import Any
 
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import Message
 from vgd_kernel.services.nodejs.codec import Codec
 from vgd_kernel.services.nodejs.process import Handlers, NodeProcess
 from vgd_kernel.system.rpc import take_frames
@@ -33,10 +35,11 @@ class ContextBridge:
         self._loop, self._thread = asyncio.get_running_loop(), threading.get_ident()
         self._numbers = itertools.count(1)
         self._answered = self._overdue = 0
+        self._result: Any = None
         self._is_closed = False
 
     def handlers(self) -> Handlers:
-        return {**self._lent.handlers(), "context.recalled": self._on_recalled}
+        return {**self._lent.handlers(), "answer": self._on_answer}
 
     def close(self) -> None:
         """After the process has exited, recover the unsaved values from its journal."""
@@ -47,8 +50,8 @@ class ContextBridge:
                     self._lent.save(*codec.unpack(frame))
             self._lent.close()
 
-    def _on_recalled(self, number: int) -> None:
-        self._answered = number
+    def _on_answer(self, number: int, result: Any) -> None:
+        self._answered, self._result = number, result
 
     def _remove(self, store: str, scope: str) -> None:
         self.process.notify("remove", store, scope)
@@ -61,16 +64,25 @@ class ContextBridge:
         if threading.get_ident() != self._thread and self._loop.is_running():
             asyncio.run_coroutine_threadsafe(self._recall_on_loop(*place), self._loop).result()
             return
+        if self._ask("recall", *place) or self._is_closed or not place[2:]:
+            return
+        raise FlowError(
+            f'The context value "{place[2]}" is in Node.js, which does not respond. '
+            "Look for a function or a community node that blocks it."
+        )
+
+    def changes(self, holder: str, msgs: list[Message]) -> list[list[tuple[str, Any]]]:
+        """Return the properties of each message whose originals have changed in Node.js."""
+        return self._result if self._ask("refresh", holder, msgs) else []
+
+    def _ask(self, name: str, *arguments: Any) -> bool:
+        """Call Node.js and block; return whether it has answered."""
         number, until_s = next(self._numbers), time.monotonic() + self.process.silence_s
-        self.process.notify("recall", number, *place)
+        self.process.notify(name, number, *arguments)
         while self._overdue <= self._answered < number:
             if not self.process.pump(_POLL_S):
                 self.close()
-                return
+                break
             if time.monotonic() > until_s:
                 self._overdue = number  # do not block again until this is answered
-        if self._answered < number and place[2:]:
-            raise FlowError(
-                f'The context value "{place[2]}" is in Node.js, which does not respond. '
-                "Look for a function or a community node that blocks it."
-            )
+        return self._answered >= number

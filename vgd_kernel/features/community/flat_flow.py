@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.planning.islands import sends_clones
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, strings_in
@@ -104,6 +105,7 @@ def _hosted(entry: Entry, mark: Mapping[str, Any]) -> Entry:
 
 def _stand_in(entry: Entry) -> Entry:
     mark = {"type": entry["type"], "isRemote": True, "canWait": entry["type"] == "debug"}
+    mark["clones"] = sends_clones(entry)
     own = {"id": entry["id"], "type": _STAND_IN, "name": entry.get("name", ""), "_vgd": mark}
     return own | _place(entry)
 

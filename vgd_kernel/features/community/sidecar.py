@@ -13,7 +13,7 @@ import asyncio
 import itertools
 import json
 from collections import deque
-from collections.abc import Collection
+from collections.abc import Collection, Iterable
 from dataclasses import replace
 from functools import partial
 from os.path import exists, expanduser, isfile
@@ -36,7 +36,9 @@ from vgd_kernel.features.community.reports import Reports, with_live_parts
 from vgd_kernel.features.community.runtime_directory import LOADING, RuntimeDirectory
 from vgd_kernel.features.community.web_routes import early_claims
 from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, WatchState
+from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
+from vgd_kernel.model.js.kinds import overwrite
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.node import Node, Receive
@@ -75,11 +77,12 @@ class NodeRedSidecar:
         self._crashes = CrashAnalyzer()
         self._renewals = Renewals(view, catalogue.installation.secrets)
         self._process: NodeProcess | None = None
+        self._contexts: ContextBridge | None = None
         self._runtime_dir: RuntimeDirectory | None = None
         self._supervisor: asyncio.Task[None] | None = None
         self._deployed = asyncio.Event()
         self._deployment = 0
-        self._is_leaving = self._is_closed = self._is_watch_due = False
+        self._is_leaving = self._is_closed = self._is_watch_due = self._has_globals = False
         self._watching: WatchState | None = None
         self._idle_answers: deque[asyncio.Future[bool]] = deque()
 
@@ -90,6 +93,8 @@ class NodeRedSidecar:
         hosted = self._hosted.by_id[ctx.id] = HostedNode(node, ctx, next(self._numbers))
         ctx.on_close(partial(self._dismiss, hosted))
         ctx.on_room(partial(self._on_room, hosted))
+        if hosted.is_function and node is not None:  # its live values outlast it
+            self._has_globals |= uses_global(node.model_dump(), in_subflow=False)
         if isinstance(node, Guest):
             ctx.offer("admin", self.ask_admin)
         self._view.report_loading(ctx.id, "waiting for Node.js")
@@ -168,6 +173,15 @@ class NodeRedSidecar:
         self._idle_answers.append(answer)
         self._notify("idle")
         return bool(await answer)
+
+    def refresh(self, holder: str, msgs: Iterable[Message]) -> None:
+        """Update the copies in some messages, in place, from their originals in Node.js."""
+        held = [m for m in msgs if any(isinstance(v, (dict, list, bytes)) for v in m.values())]
+        if not held or self._contexts is None or not self._deployed.is_set():
+            return
+        for msg, changes in zip(held, self._contexts.changes(holder, held), strict=False):
+            for key, value in changes:
+                msg[key] = overwrite(msg[key], value)
 
     def _on_idle(self, is_idle: bool) -> None:
         if not (answer := self._idle_answers.popleft()).done():
@@ -248,7 +262,7 @@ class NodeRedSidecar:
         launch = replace(launch, folder=self._directory(launch.folder))
         launch = directory.relay("web").handover.attach(launch)  # the thread may outlive `close`
         self._hosted.notice()
-        contexts = ContextBridge(self._view, directory.journal)
+        contexts = self._contexts = ContextBridge(self._view, directory.journal)
         reports = Reports(self._view, self._context, self._notify)
         handlers: Handlers = {
             **contexts.handlers(),
@@ -274,7 +288,7 @@ class NodeRedSidecar:
             ending = await asyncio.shield(process.ended)
         finally:
             process.kill()
-            self._process = None
+            self._process = self._contexts = None
             self._hold_messages()
             contexts.close()
             while self._idle_answers:
@@ -339,7 +353,7 @@ class NodeRedSidecar:
         surroundings = {"document": written, "moduleFolder": self._module_folder()}
         process.notify("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
-        if not nodes and not standing:
+        if not (nodes or standing or self._has_globals):
             self._is_leaving = True
             self._view.spawn(self._leave(process))
 

@@ -209,6 +209,9 @@ class Host(Protocol):
     def watching_changed(self) -> None:
         """Called when `RunView.watching` may have changed."""
 
+    def refresh(self, holder: str, msgs: Iterable[Message]) -> None:
+        """Update the copies that a Python node holds; see `PlatformContext.refresh`."""
+
     def failed_functions(self) -> Mapping[str, str]:
         """Return why function nodes did not start, by ID."""
 

@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator
 from functools import lru_cache
 from typing import NamedTuple
 
+from vgd_kernel.model.context import Scope
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES
 
@@ -25,7 +26,7 @@ class Difference(NamedTuple):
 
 
 SHARED = Difference(
-    "may share an object between a context and a message",
+    "may share an object or buffer, such as between a context and a message",
     "a change to one of them may not reach the other",
 )
 _BEHAVIOR = Difference(
@@ -44,6 +45,9 @@ _CLASS_TEST = Difference(
 CAPTURED = Difference(
     "may use a message later after sending it", "it misses the changes of later nodes"
 )
+_PROPERTY = Difference(
+    "sets a property of context.global or context.flow", "a deploy may delete that property"
+)
 _SANDBOX = Difference("uses `this` or its global object", "that object lacks msg, node and env")
 
 
@@ -55,14 +59,14 @@ class _Use(NamedTuple):
         shares: The keys whose objects are also in messages.
         changes: They change objects in place, or depend on which object is which.
         handles: The keys under which they store a timer or a function.
-        aliases: The keys that may contain an object of another key.
+        timed: The keys whose values a timeout may change.
     """
 
     reads: frozenset[str] = frozenset()
     shares: frozenset[str] = frozenset()
     changes: bool = False
     handles: frozenset[str] = frozenset()
-    aliases: frozenset[str] = frozenset()
+    timed: frozenset[str] = frozenset()
 
     def joined(self, other: _Use) -> _Use:
         changes = self.changes or other.changes
@@ -79,6 +83,7 @@ def _common(one: frozenset[str], other: frozenset[str]) -> frozenset[str]:
 
 
 _Modules = tuple[tuple[str, str], ...]
+_ON_START = "\n;/* On Start */\n"
 _ANY = frozenset({""})
 _LITERAL = re.compile(
     r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
@@ -121,7 +126,15 @@ _NO_OBJECT = re.compile(
 _RUNS_LATER = re.compile(r"\bset(?:Timeout|Interval)\b")
 _CALLS_BACK = r"\bset(?:Timeout|Interval)|\.(?:then|on|once)"
 _STORES_FUNCTION = re.compile(r"\$store_(\w*)\(\s*(?:async|function|(?:\w+|\([^()]*\))\s*=>)")
-_SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER}){_ASSIGNS}")
+_SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER})(?:{_MEMBER})*{_ASSIGNS}|assign\(({_SCOPE}),")
+_BYTES = frozenset({"#bytes"})
+"""A key that stands for the memory behind buffers and typed arrays."""
+
+_MAKES_VIEW = re.compile(r"\.(?:subarray|buffer)\b|\bArrayBuffer\b")
+_SENDS_SLICE = re.compile(rf"(?:\bmsg{_MEMBER}+\s*=|\$store_|\w:)[^;\n]*\.slice\([^()]*\)(?!\.)")
+_WRITES_BYTES = re.compile(rf"\.(?:swap\d+|write\w*|fill|copy)\(|\[\s*(?:\d+|i)\s*\]{_ASSIGNS}")
+_WAITS = r"\b(?:setTimeout|setInterval|await)\b"
+_SETS_FLAG = re.compile(r"\b(context|flow|global)\.set\(\s*\W(\w+)\W\s*,\s*(?:true|1)\s*[,)]")
 _SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
 _WAITS_AFTER_SENDING = re.compile(r"\.send\s*\([^;\n]*,\s*false\s*\).*\bawait\b", re.DOTALL)
 _SENDS = frozenset({"return", "node", "function", "arguments"})
@@ -158,20 +171,41 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     return result
 
 
-def restart_losses(entry: Entry, *, shows_copies: bool) -> Iterator[tuple[str, str]]:
+def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do."""
     if not _is_javascript(entry):
         return
     source, modules = _code(entry)
-    if names := sorted(set(_SETS_PROPERTY.findall(_LITERAL.sub(_blank, source)))):
+    if names := sorted(_properties(source)):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
-    later = _in_callbacks(_simplified(source), r"\bsetTimeout") if "setTimeout" in source else ()
-    if names := sorted({name[7:] for name in later if name.startswith("$store_")} - _ANY):
+    code = _simplified(source)
+    if _MAKES_VIEW.search(code) and (names := sorted(set(re.findall(r"\$store_(\w+)", code)))):
+        text = f"A restart gives each view of a buffer its own bytes, in: {', '.join(names)}"
+        yield text, "Store one array, and create the views when you need them."
+    flags = {key for _, key in timer_flags(entry)}
+    if names := sorted(_analyze(source, modules)[0].timed - flags - _ANY):
         text = f"A restart ends pending timers, but restores what they set: {', '.join(names)}"
         yield text, "If that is a lock, reset it in On Start."
-    if shows_copies and (keys := sorted(_analyze(source, modules)[0].aliases - _ANY)):
-        text = f"If the context keys {', '.join(keys)} share an object, a restart makes copies"
-        yield text, "Store it once, and refer to it by ID."
+
+
+def timer_flags(entry: Entry) -> Iterator[tuple[Scope, str]]:
+    """Yield the keys that a function sets to true or 1 to note that it has started a timer."""
+    source, count = _code(entry)[0], 1
+    if not _is_javascript(entry) or not re.search(_WAITS, source):
+        return
+    code = _LITERAL.sub(lambda m: m[0] if m[0][1:-1].isidentifier() else " ", source)
+    while count:  # remove the blocks that do not wait
+        code, count = re.subn(rf"\{{(?:(?!{_WAITS})[^{{}}])*\}}", "", code)
+    for scope, key in _SETS_FLAG.findall(code):
+        is_tested = _RUNS_LATER.search(code) and re.search(rf"\.get\(\s*.{key}\b", source)
+        if is_tested or re.search(rf"\b{key}.\s*,\s*(?:false|0|null|undefined)\s*[,)]", source):
+            yield "node" if scope == "context" else scope, key
+
+
+def _properties(source: str) -> set[str]:
+    """Return the properties that code sets directly on a context object."""
+    code = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
+    return set(map("".join, _SETS_PROPERTY.findall(_LITERAL.sub(_blank, code))))
 
 
 class _Groups:
@@ -208,13 +242,13 @@ def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
     return tabs
 
 
-_CORE = frozenset({"change", "inject", "json", "range", "switch", "template", "trigger"})
+_CORE = frozenset({"change", "inject", "json", "range", "sort", "switch", "template", "trigger"})
 
 
 def _use_of_core_node(entry: Entry) -> _Use:
     texts, is_test = list(texts_in(entry)), entry["type"] in ("switch", "template")
     words = frozenset(word for _, text in texts for word in re.findall(r"\w+", text))
-    use = _Use()
+    use = _Use(changes=entry["type"] == "sort")
     for field, text in texts:
         if text in ("flow", "global") or re.search(
             r"\$(flow|global)Context|\{ *(flow|global)", text
@@ -241,7 +275,8 @@ def _code(entry: Entry) -> tuple[str, _Modules]:
         if isinstance(lib, dict)
         and (module := str(lib.get("module")).removeprefix("node:")) not in ISOLATE_MODULES
     )
-    return ";".join(f"{entry.get(k) or ''}\n" for k in ("func", "initialize", "finalize")), modules
+    body, start, stop = (entry.get(key) or "" for key in ("func", "initialize", "finalize"))
+    return f"{body}\n;{stop}{_ON_START}{start}\n", modules
 
 
 @lru_cache(4096)
@@ -261,6 +296,7 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     rest = re.sub(rf"(?<![\w$.])[\w$]+\s*=\s*{_READ}\s*(?=[;\n])", "", values)
     used = set(map(names.find, _objects_in(rest)))
     accesses = re.findall(r"(\$(read|store)_(\w*))", values)
+    accesses += [(name, "read", f"#{name}") for name in _global_variables(source, code)]
     gets = [(name, key) for name, verb, key in accesses if verb == "read"]
     reads = frozenset(key for name, key in gets if names.find(name) in used)
     aliases = frozenset(
@@ -269,16 +305,20 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     shares = aliases | {key for name, _, key in accesses if names.has(name, "msg")}
     timers = set(map(names.find, _RUNS_LATER.findall(code)))
     handles = {key for name, _, key in accesses if names.find(name) in timers}
+    shares |= _BYTES if _MAKES_VIEW.search(code) or _SENDS_SLICE.search(code) else set()
+    reads |= _BYTES if _WRITES_BYTES.search(code) else set()
     use = _Use(reads, shares, bool(_CHANGES.search(code) or (reads and _COMPARES.search(objects))))
     if use.changes and _RUNS_LATER.search(code) and _SENDS_ORIGINAL.search(code):
         use = _Use(_ANY, _ANY, changes=True)  # its closure acts as a context
-    use = use._replace(
-        handles=frozenset({*handles, *_STORES_FUNCTION.findall(code)}), aliases=aliases
-    )
+    in_timeouts = set(map(names.find, _in_callbacks(code, r"\bsetTimeout")))
+    timed = frozenset(key for name, _, key in accesses if names.find(name) in in_timeouts)
+    use = use._replace(handles=frozenset({*handles, *_STORES_FUNCTION.findall(code)}), timed=timed)
     if _HAS_BEHAVIOR.search(code):
         return use, _BEHAVIOR
     if _SEES_SANDBOX.search(code):
         return use, _SANDBOX
+    if any(re.match(r"context\.(?:global|flow)\b", name) for name in _properties(source)):
+        return use, _PROPERTY
     later = _in_callbacks(code) if _SENDS_ORIGINAL.search(code) else ()
     if any(names.has(name, "msg") for name in later) or _WAITS_AFTER_SENDING.search(code):
         return use, CAPTURED
@@ -289,6 +329,14 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     packages = [name for name, module in modules if module not in FALLBACK_MODULES]
     is_foreign = any(names.has(name, "msg") for name in (*packages, "URL", "URLSearchParams"))
     return use, _FOREIGN if is_foreign else None
+
+
+def _global_variables(source: str, code: str) -> set[str]:
+    """Return the undeclared variables that On Start sets, or that the code sets only once."""
+    on_start = _simplified(source.partition(_ON_START)[2])
+    names = {*re.findall(rf"({_NAME})\s*=(?![=>])", on_start), *re.findall(r"typeof\W+(\w+)", code)}
+    assigned = set(re.findall(rf"({_NAME})\s*=(?![=>])", code))
+    return names & assigned - {"msg", *re.findall(r"\b(?:const|let|var)\s+(\w+)", code)}
 
 
 def _in_callbacks(code: str, callee: str = _CALLS_BACK) -> Iterator[str]:

@@ -216,3 +216,13 @@ class ErrorValue(dict[str, Any]):
         copied.update(self)
         copied.lent = self.lent
         return copied
+
+
+def overwrite(copy: Any, current: Any) -> Any:
+    """Return an object's current value; in its earlier copy, if that is mutable."""
+    if type(copy) is not type(current) or not isinstance(copy, (dict, list)):
+        return current
+    copy.clear()
+    (copy.update if isinstance(copy, dict) else copy.extend)(current)
+    getattr(copy, "__dict__", {}).update(getattr(current, "__dict__", {}))
+    return copy

@@ -46,6 +46,10 @@ class PlatformContext(Context, Protocol):
         """Mark messages as fully handled. Costs nothing if there is no listener."""
 
     @property
+    def refresh(self) -> Callable[[Iterable[Message]], None] | None:
+        """Updates held inputs whose objects have since changed in Node.js; None if none can."""
+
+    @property
     def run_id(self) -> str:
         """The ID of the run, under which its nodes can share resources."""
 

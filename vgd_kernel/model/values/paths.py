@@ -358,6 +358,10 @@ def _write(obj: Any, key: str | int, value: Any) -> None:
         if index >= len(obj):
             obj.extend([None] * (index + 1 - len(obj)))
         obj[index] = value
+    elif isinstance(obj, list) and key == "length":
+        if not 0 <= (length := to_number(value)) < 2**24 or length % 1:
+            raise ThrownError("Invalid array length", kind="RangeError")
+        obj[int(length) :] = [None] * (int(length) - len(obj))
 
 
 def delete(obj: Any, path: str | Path) -> bool:

@@ -245,7 +245,7 @@ class Joiner:
         Sequences of 100,000 items are common, so the next item of an open list or string takes a
         fast path that is equivalent to `_receive`.
         """
-        if not self._is_plain:
+        if not self._is_plain or self._ctx.refresh:
             return self._receive
         groups, receive, complete = self._groups, self._receive, self._complete
 
@@ -357,6 +357,9 @@ class Joiner:
         self, id: Any, group: Group, msg: Message, value: Any, *, key: Any, index: Any
     ) -> None:
         group.waiting.append(msg)
+        if self._ctx.refresh:
+            is_slot = group.kind == "object"
+            group.inputs[to_text(key) if is_slot else len(group.inputs)] = msg
         if (self._auto and group.kind == "object") or (
             not self._auto and self._config.build == "object"
         ):
@@ -390,6 +393,8 @@ class Joiner:
             del self._groups[id]
         waiting = list(group.waiting)
         group.waiting.clear()
+        if refresh := self._ctx.refresh:
+            refresh(group.inputs.values())
         result = group.result(full=self._full)
         parts = group.msg.get("parts")
         if isinstance(parts, Mapping) and "parts" in parts:
@@ -451,6 +456,7 @@ class Group:
         values: The parts of an object.
         size: The number of parts received.
         waiting: Messages that complete with the group. Empty unless a complete node listens.
+        inputs: The messages with its parts, by place. Empty unless they can be refreshed.
         goal: ``target`` as a number, or infinity if it is unknown.
         is_row: Whether the result is a list or string, whose parts are indexed.
     """
@@ -465,6 +471,7 @@ class Group:
     values: dict[str, Any] = dataclasses.field(default_factory=dict)
     size: int = 0
     waiting: list[Message] | deque[Message] = dataclasses.field(default_factory=list)
+    inputs: dict[str | int, Message] = dataclasses.field(default_factory=dict)
     goal: float = dataclasses.field(init=False)
     is_row: bool = dataclasses.field(init=False)
 

@@ -25,6 +25,9 @@ const [PROMPT_WRITES, BUSY_JOURNAL_MS] = [200, 200];
 /** An acknowledgment waits for so many of the `exposed` keys, if they have at most so many bytes. */
 const [RECENT_KEYS, RECENT_BYTES] = [16, 4096];
 
+/** Keys that share an object are saved together, unless one that is not due has more bytes. */
+const SHARING_BYTES = 65536;
+
 const stores = new Map();
 const unsaved = new Set();
 /** Keys with objects, which code that still has them can change without a `get`; newest last. */
@@ -33,6 +36,9 @@ const unjournaled = [];
 const identities = new WeakMap();
 /** The objects that came from Python, and so were not made by the function that stored them. */
 const restored = new WeakSet();
+/** The key in which each object was last seen, and the keys that may have objects in common. */
+let holders = new WeakMap();
+let sharing = new Set();
 let journal;
 let journalBytes = 0;
 let budgetMs = BUDGET_MS;
@@ -46,13 +52,13 @@ const probe = new (class extends codec.Packer {
   last = 0;
   lend(value) {
     this.isLive = true;
-    if (typeof value === 'symbol') return 0;
+    if (typeof value === 'symbol' || !this.key) return 0;
     if (!identities.has(value)) identities.set(value, ++this.last);
     return identities.get(value);
   }
 
   value(value, depth) {
-    if (isObject(value)) this.restored?.add(value);
+    if (isObject(value)) this.visit?.(value);
     return super.value(value, depth);
   }
 
@@ -64,9 +70,17 @@ const probe = new (class extends codec.Packer {
 
 const isObject = value => typeof value === 'object' && value !== null;
 
+const markRestored = object => restored.add(object);
+
+function markHolder(object) {
+  const other = holders.get(object);
+  if (other !== probe.key) holders.set(object, probe.key);
+  if (other && other !== probe.key) sharing.add(other).add(probe.key);
+}
+
 /** Return a digest of what Python sees of a value, and its size in bytes. */
-function digestOf(value) {
-  probe.at = 0;
+function digestOf(value, visit) {
+  Object.assign(probe, { at: 0, key: undefined, visit });
   probe.frame(value);
   return { digest: hash('sha256', probe.bytes.subarray(0, probe.at)), size: probe.at };
 }
@@ -79,6 +93,7 @@ class Key {
   digest = '';
   isJournaled = false;
   isTouched = false;
+  isLive = false;
   hasWarned = false;
 
   constructor(scope, name, isAway) {
@@ -92,9 +107,8 @@ class Key {
   }
 
   /** Pack into `probe`; false if the value cannot be. */
-  pack() {
-    probe.at = 0;
-    probe.isLive = false;
+  pack(visit) {
+    Object.assign(probe, { at: 0, isLive: false, key: this, visit });
     try {
       probe.frame(this.record);
       this.size = probe.at;
@@ -108,9 +122,10 @@ class Key {
     }
   }
 
-  hasChanged() {
+  hasChanged(visit) {
     const before = this.digest;
-    if (this.pack()) this.digest = hash('sha256', probe.bytes.subarray(0, probe.at));
+    if (this.pack(visit)) this.digest = hash('sha256', probe.bytes.subarray(0, probe.at));
+    this.isLive = probe.isLive;
     return this.digest !== before;
   }
 
@@ -123,9 +138,7 @@ class Key {
     if (!answer.length) return;
     if (answer[0] === undefined) delete values[this.name];
     else values[this.name] = answer[0];
-    probe.restored = restored;
-    this.hasChanged();
-    probe.restored = null;
+    this.hasChanged(markRestored);
   }
 
   touch() {
@@ -145,7 +158,7 @@ class Key {
     }
     this.isJournaled = this.isTouched = false;
     this.savedAt = performance.now();
-    if (this.hasChanged()) {
+    if (this.hasChanged(markHolder)) {
       this.changedAt = this.savedAt;
       border.notify('context.save', ...this.record);
     }
@@ -191,10 +204,35 @@ function append(key) {
 /** Save some keys and all journaled ones, then truncate the journal. */
 function save(keys) {
   for (const key of keys) key.save();
+  if (keys.some(key => sharing.has(key))) saveSharing(keys);
   if (!journalBytes) return;
   for (const key of unsaved) if (key.isJournaled) key.save();
   border.flush();
   fs.ftruncateSync(journal, (journalBytes = 0));
+}
+
+/** Python stores each key by itself. So it also gets one value with all that share an object. */
+function saveSharing(due) {
+  const [candidates, all] = [[...sharing], holders];
+  if (candidates.some(key => key.size > SHARING_BYTES && !due.includes(key))) return;
+  [sharing, holders] = [new Set(), new WeakMap()]; // an object may merely have moved
+  for (const key of candidates) key.save();
+  holders = all;
+  const keys = [...sharing].filter(key => !key.isLive && key.size < Infinity);
+  border.notify('context.share', ...keys.map(({ scope, record }) => [scope.id, ...record]));
+}
+
+/** Replace the separate copies that an earlier process left with values that share their objects. */
+function restoreSharing() {
+  for (const [id, store, , name, value] of border.ask('context.sharing')) {
+    stores.get(store)?.use(id, name, false);
+    const values = stores.get(store)?.memory.data[id];
+    if (values?.[name] === undefined) continue;
+    const isCurrent = digestOf(values[name]).digest === digestOf(value, markRestored).digest;
+    const text = `The context value "${name}" no longer shares objects with other keys.`;
+    if (isCurrent) values[name] = value;
+    else border.notify('log', '', 'warn', text);
+  }
 }
 
 /** The larger a value is, and the longer it has not changed, the less often it is compared. */
@@ -251,7 +289,7 @@ function createStore(name, memory, { normalisePropertyExpression }) {
   }
 
   const nothing = async () => {};
-  stores.set(name, { scopes, lent, memory });
+  stores.set(name, { scopes, lent, memory, use });
   return {
     open: nothing,
     close: nothing,
@@ -298,7 +336,7 @@ function saveAll() {
 }
 
 /** Hand a key over to Python. Without a key, only save the changes of one scope or of all. */
-function recall(number, store, id, name) {
+function recall(store, id, name) {
   const scope = stores.get(store)?.lent.get(id);
   if (store === undefined) saveAll();
   else if (scope && name === undefined) save(doubtful(scope));
@@ -307,8 +345,6 @@ function recall(number, store, id, name) {
     if (key) save([Object.assign(key, { isAway: true })]);
     else scope.keys.set(name, new Key(scope, name, true));
   }
-  border.notify('context.recalled', number);
-  border.flush();
 }
 
 /** Put Python's stores and its seed of the global context into Node-RED's settings. */
@@ -328,6 +364,7 @@ module.exports = {
   digestOf,
   recall,
   restored,
+  restoreSharing,
   remove: (...place) => removed.push(place),
   saveAll,
   writeJournal,

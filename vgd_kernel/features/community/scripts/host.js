@@ -10,6 +10,7 @@ const blame = require('./blame');
 const contexts = require('./contexts');
 const core = require('./core');
 const flatFlow = require('./flat-flow');
+const originals = require('./originals');
 const renewals = require('./credentials');
 const wires = require('./wires');
 const web = require('./web');
@@ -170,6 +171,7 @@ async function start() {
   await RED.start();
   await started;
   createNodes();
+  contexts.restoreSharing();
   settings.userDir = options.userDir;
   await web.serve(server, RED, fromRuntime, options);
   isUp = true;
@@ -257,6 +259,11 @@ function input(number, id, msg) {
   deliverLater(number, id, msg);
 }
 
+/** Python blocks until it has the result; see ../context_bridge.py. */
+function answering(call) {
+  return (number, ...parameters) => border.notifyNow('answer', number, call(...parameters));
+}
+
 inTurn(start)();
 border.listen({
   deploy: inTurn(deploy),
@@ -265,7 +272,8 @@ border.listen({
   idle: wires.reportIdle,
   awaitLateWork: require('./late-work').watch,
   markAll: blame.markAll,
-  recall: contexts.recall,
+  recall: answering(contexts.recall),
+  refresh: answering((id, msgs) => msgs.map(msg => originals.changes(msg, id))),
   remove: contexts.remove,
   watch: wires.watch,
   respond: web.respond

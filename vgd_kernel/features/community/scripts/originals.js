@@ -15,7 +15,7 @@ const objectsOf = msg =>
     ([key, value]) => typeof value === 'object' && value && key !== 'req' && key !== 'res'
   );
 
-/** `receivers`: the IDs of the nodes at which the message is expected back. */
+/** `receivers`: the IDs of the nodes that would get these objects in Node-RED. */
 function remember(msg, receivers) {
   const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
   if (!parts.length) return;
@@ -33,21 +33,37 @@ function remember(msg, receivers) {
 /** The most messages with one ID that are compared. */
 const MAX_SEARCHED = 100;
 
-function restore(msg, receiver) {
-  const entries = away.get(msg._msgid);
-  if (!entries) return;
-  const digests = new Map(objectsOf(msg).map(([key, value]) => [key, digestOf(value).digest]));
-  const isUnchanged = part => digests.get(part.key) === part.digest;
-  const score = ({ parts, receivers }) =>
-    parts.filter(isUnchanged).length + (receivers.includes(receiver) ? 0.5 : 0);
-  const best = entries
-    .values()
-    .take(MAX_SEARCHED)
-    .reduce((one, other) => (score(other) > score(one) ? other : one));
-  for (const { key, value } of best.parts.filter(isUnchanged)) msg[key] = value;
-  bytes -= best.size;
-  entries.delete(best);
-  if (!entries.size) away.delete(msg._msgid);
+/** Return the entry of a message that has reached a node, and the parts that Python left unchanged. */
+function find(msg, receiver) {
+  const entries = away.get(msg._msgid)?.values().take(MAX_SEARCHED) ?? [];
+  let digests, best;
+  for (const entry of entries) {
+    if (!entry.receivers.includes(receiver)) continue;
+    digests ??= new Map(objectsOf(msg).map(([key, value]) => [key, digestOf(value).digest]));
+    const parts = entry.parts.filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
+    if (!best || parts.length > best.parts.length) best = { entry, parts };
+  }
+  return best;
 }
 
-module.exports = { remember, restore };
+function restore(msg, receiver) {
+  const { entry, parts } = find(msg, receiver) ?? {};
+  if (!entry) return;
+  for (const { key, value } of parts) msg[key] = value;
+  bytes -= entry.size;
+  away.get(msg._msgid).delete(entry);
+  if (!away.get(msg._msgid).size) away.delete(msg._msgid);
+}
+
+/** Return, by property, the objects that have changed since a Python node got their copies. */
+function changes(msg, holder) {
+  const { entry, parts } = find(msg, holder) ?? {};
+  if (!entry) return [];
+  away.get(msg._msgid).delete(entry);
+  away.get(msg._msgid).add(entry); // an equal message gets the next one
+  const hasChanged = part =>
+    (part.latest = digestOf(part.value).digest) !== digestOf(msg[part.key]).digest;
+  return parts.filter(hasChanged).map(({ key, value }) => [key, value]);
+}
+
+module.exports = { changes, remember, restore };

@@ -45,10 +45,11 @@ function outgoing(msg) {
 }
 
 /** Send a message to Python. One that cannot be serialized becomes an error of the node. */
-function cross(node, notify, call, msg, receivers = []) {
+function cross(node, notify, call, msg, receiver) {
   try {
     notify(...call, outgoing(msg));
-    if (receivers.length) originals.remember(msg, receivers);
+    if (receiver?.wires.some(port => port.length) || receiver?.[WIRED].isRemote === false)
+      originals.remember(msg, routeFrom(receiver));
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
@@ -148,6 +149,7 @@ class WiredNode extends HopTracker {
     this.returns = Boolean(mark.returns);
     this.readsPython = Boolean(mark.readsPython);
     this.canWait = Boolean(mark.canWait);
+    this.clones = Boolean(mark.clones);
     this.isRemote = Boolean(mark.isRemote);
     this.isTrusted = this.isCore && core.TRANSFORMS.has(node.type);
     this.given = new Port(node.id, -1);
@@ -202,7 +204,7 @@ function deliver(number, node, msg) {
     msg = { _msgid: msg._msgid, ...overrides, __user_inject_props__: own };
   }
   const hop = new Hop(node[WIRED], msg, { number, open: 0, acknowledge });
-  blame.as(hop, `input ${number} ${node.id}`, run);
+  nextTurn(() => blame.as(hop, `input ${number} ${node.id}`, run));
 }
 
 /** The number of the message from Python that caused the one being sent, or 0. */
@@ -210,25 +212,28 @@ const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 
 const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[WIRED]);
 
+/** The IDs of the nodes that get a message itself, up to one in Node.js. Later wires get clones. */
+function routeFrom(node, ids = []) {
+  if (!node || ids.includes(node.id)) return ids;
+  ids.push(node.id);
+  if (node[WIRED].isRemote && !node[WIRED].clones)
+    for (const port of node.wires.keys())
+      routeFrom(wiredNodes.get(firstRunning(node, port))?.node, ids);
+  return ids;
+}
+
 /** The last step of a wire; false leaves it to Node-RED, as inside a subflow module. */
 function carry({ source, destination, msg }) {
   const wired = destination.node[WIRED];
   const port = source.node?.[WIRED]?.ports[source.port];
   if (!wired || !port) return false;
   if (port.level === STEPS) {
+    const call = ['send', source.id, source.port, causeNumber()];
     if (destination.id === firstRunning(source.node, source.port))
-      cross(source.node, border.notify, ['send', source.id, source.port, causeNumber()], msg, [
-        destination.id
-      ]);
+      cross(source.node, border.notify, call, msg, destination.node);
   } else if (wired.isRemote) {
     const notify = wired.canWait ? border.notifyLater : border.notify;
-    cross(
-      source.node,
-      notify,
-      ['pass', source.id, destination.id],
-      msg,
-      destination.node.wires.flat()
-    );
+    cross(source.node, notify, ['pass', source.id, destination.id], msg, destination.node);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }

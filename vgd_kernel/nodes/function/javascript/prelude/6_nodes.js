@@ -121,7 +121,7 @@ const vgd = (globalThis.__vgd = {
           if (spec.envKnown && !String(name).startsWith('$parent.')) return environment_?.[name];
           self.env[name] = askHost('env', key, String(name));
         }
-        return self.env[name] ?? environment_?.[name]; // a package may have set it
+        return clone(self.env[name]) ?? environment_?.[name]; // a package may have set it
       }
     };
     const ownTimers = timersOf(self),
