@@ -125,8 +125,7 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
                 partial(by_flow, path, is_streamed=how == "streamed"),
                 partial(by_pandas, path),
             )
-            goal = 1 if how == "streamed" else NO_GOAL
-            yield from compared(f"CSV of {name}, {how}", goal, laps, flow=flow, pandas=peer)
+            yield from compared(f"CSV of {name}, {how}", 1, laps, flow=flow, pandas=peer)
 
 
 SCRIPTS = {

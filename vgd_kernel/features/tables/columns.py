@@ -521,6 +521,6 @@ def expression_of(syntax: Syntax) -> Any:
     if syntax.form == "operator" and name != "in":
         if not any(isinstance(part, Column) for part in parts):
             parts[0] = col.lit(parts[0])
-        return next(apply for word, _, apply in _OPERATORS.values() if word == name)(*parts)
+        return {word: apply for word, _, apply in _OPERATORS.values()}[name](*parts)
     first = parts[0] if isinstance(parts[0], Column) else col.lit(parts[0])
     return first.is_in(parts[1:]) if name == "in" else getattr(first, name)(*parts[1:])

@@ -429,7 +429,7 @@ def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[
 def _type_choice(value: Any, info: FieldInfo) -> Any:
     """Return a Python type, such as ``float``, as the choice that a field has for it."""
     names = _TYPE_NAMES.get(value, ()) if isinstance(value, type) else ()
-    return next((name for name in names if name in get_args(info.annotation)), value)
+    return next((name for name in names if literal(name) in annotation_of(info.annotation)), value)
 
 
 def _parameter_rows(values: Any) -> list[dict[str, Any]]:

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.partition_writing import write_pa
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.integration
 
@@ -206,3 +207,43 @@ def test_set_and_declared_types_hold_on_a_day_without_values():
 def test_a_boolean_below_an_empty_row_is_no_note():
     Path("t.csv").write_text("paid,born\n,2024-02-29\n,\nFalse,\n")
     assert read("t.csv").frame["paid"].tolist() == [pd.NA, False]
+
+
+def test_columns_can_be_read_as_decimals_and_days():
+    types = {"net": "decimal(20,2)", "day": "day"}
+    schema = [pa.decimal128(20, 2), pa.date32()]
+    Path("a.csv").write_text('net;day\n"123.456.789.012.345.678,91 €";31.01.2024\n-5;\n', "utf-8")
+    Path("b.csv").write_text("net,day\n")
+    Path("c.json").write_text('[{"net": 1.005, "day": "2024-01-31T23:30-05:00"}, {"net": "2"}]')
+    day = datetime.date(2024, 1, 31)
+    for name, amounts in (
+        ("a.csv", ["123456789012345678.91", "-5"]),
+        ("b.csv", []),
+        ("c.json", ["1.01", "2"]),
+    ):
+        finish(Flow().read_table(name, types=types).write_table("out.parquet"))
+        table = parquet.read_table("out.parquet")
+        assert table.schema.types == schema
+        assert table["net"].to_pylist() == list(map(Decimal, amounts))
+        assert table["day"].to_pylist() == [day, None][: len(amounts)]
+    rounded, dropped = read("c.json", types=types).warnings
+    assert '"net" has numbers such as 1.005, which were rounded' in rounded
+    assert '"day" has times of day' in dropped
+    with pytest.raises(FlowError, match=r'"net" has a number that does not fit decimal\(12,2\)'):
+        read("a.csv", types={"net": "decimal(12,2)"})
+    with pytest.raises(FlowError, match=r"such as decimal\(12,2\)"):
+        Flow().read_table("a.csv", types={"net": "decimal"})
+
+
+@pytest.mark.parametrize(
+    ("text", "row"),
+    [
+        ('[{"a": {"b": 1}, "a.b": 2}]', {"a.b": 2, "a.b 2": 1}),
+        ('[{"a": {"b": {"c": 1}, "b.c": 2}}]', {"a.b.c": 1, "a.b.c 2": 2}),
+        ('{"x": {"key": 1}}', {"key 2": "x", "key": 1}),
+        ('{"columns": ["a"], "data": [[1, 2]]}', {"a": 1, "column 2": 2}),
+    ],
+)
+def test_every_json_value_gets_a_column(text, row):
+    Path("t.json").write_text(text)
+    assert read("t.json").frame.to_dict("records") == [row]

@@ -62,7 +62,11 @@ def test_sql_conditions_select_the_rows_that_sql_does(table):
         "not v is not null and id < 4",
         *(f"tags like '{each}'" for each in ("x%", "%y", "_._", "%", "", "a%c", "%(%", "x")),
         "tags ilike 'x%Y'",
-        "tags not like '%y%' and shop is not null and id != 3",
+        "tags not like '%y%'",
+        "not (tags ilike 'x%' or id > 6)",
+        "not (tags not like 'x%' and v not between 2 and 5)",
+        "id not between v and 5",
+        "tags is null",
         "case when v > 2 then true else false end",
     ):
         expected = answer(f"select coalesce({condition}, false) from t")

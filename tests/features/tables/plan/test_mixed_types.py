@@ -163,3 +163,45 @@ def test_types_and_values_follow_from_the_declared_types(count):
         except Exception as error:
             error.add_note(str(case))
             raise
+
+
+def test_chosen_integers_are_filled_as_floats_with_or_without_gaps():
+    rows = pa.table({"id": [1, 2, 3], "x": [1, 2, None]})
+    for action in ("mean", "median", "interpolate"):
+        for part in (rows, rows[:2], rows[:0]):
+            frame, warnings = clean(action)[0].apply(from_arrow(part))
+            assert (frame["x"].dtype, warnings) == ("float64", [])
+    frame, (warning,) = node("clean table", rules=[{"action": "mean"}]).apply(from_arrow(rows))
+    assert frame["id"].dtype == "int64"
+    assert warning.startswith('Column "x" became floats')
+
+
+@pytest.mark.parametrize("how", ["outer", "right"])
+@pytest.mark.parametrize(
+    ("keys", "texts", "merged"),
+    [
+        ([7, 8], ["7", "x"], "string"),
+        (pa.array([0, 1], pa.date32()), ["1970-01-01", "1970-01-03"], "timestamp"),
+    ],
+)
+def test_merged_keys_have_one_type_whichever_rows_match(how, keys, texts, merged):
+    sides = pa.table({"x": keys}), pa.table({"x": texts})
+    types = set()
+    for sizes, order in itertools.product(itertools.product(range(3), repeat=2), (1, -1)):
+        tables = [from_arrow(side[:size]) for side, size in zip(sides, sizes, strict=True)]
+        frame = join(how, "x")[0].apply(*tables[::order])[0]
+        types.add(str(to_arrow(frame)["x"].type).removeprefix("large_"))
+    assert len(types) == 1, types
+    assert types.pop().startswith(merged)
+
+
+def test_decimals_without_a_fixed_scale_give_a_warning_with_any_rows():
+    rows = variants_of("amount", "ratio")[0]
+    for part in map(from_arrow, (rows, rows[:1], rows[:0])):
+        assert "no fixed number of places" in formula("x * y")[0].apply(part)[1][0]
+        for text, stored in (
+            ("round(x * y, 2)", pa.decimal128(38, 2)),
+            ("number(x) * y", "double"),
+        ):
+            frame, warnings = formula(text)[0].apply(part)
+            assert (to_arrow(frame)["x"].type, warnings) == (stored, [])

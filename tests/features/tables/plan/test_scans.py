@@ -250,3 +250,9 @@ def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, 
     (tmp_path / "t.csv").write_text("\n".join(["n,price,store,day", *rows, ""]))
     assert is_scanned(tmp_path)
     assert len(read_table(str(tmp_path), Options()).warnings) == 2
+
+
+def test_decimals_and_days_are_scanned_unless_a_cell_is_rounded(tmp_path):
+    types = {"price": "decimal(5,2)", "day": "day"}
+    for cell in ("", "-3", "999.9", "1.005"):
+        assert is_scanned(with_cell(tmp_path, "price", cell), types=types) == (cell != "1.005")

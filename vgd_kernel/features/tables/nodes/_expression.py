@@ -1,7 +1,8 @@
 """Compiles a parsed formula to pandas code for a table.
 
 A comparison with a missing value is false, and ``!=`` true; so a condition and its negation share
-all rows between them. Arithmetic with a missing value is missing. Dates count in days.
+all rows between them; only ``like`` and ``between`` follow SQL (`_opposite`). Arithmetic with a
+missing value is missing. Dates count in days.
 """
 
 from __future__ import annotations
@@ -71,6 +72,8 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         return constant(syntax.value, syntax.span)
     if syntax.form == "column":
         return scope.column(syntax.value, syntax.span)
+    if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
+        return value_of(scope, opposite)
     parts = [value_of(scope, part) for part in syntax.parts]
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
@@ -80,6 +83,31 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
+
+
+def _is_operator(syntax: Syntax, *signs: str) -> bool:
+    return syntax.form == "operator" and syntax.value in signs
+
+
+def _opposite(claim: Syntax) -> Syntax | None:
+    """Return the negation of a condition with ``like`` or ``between``; None for other conditions.
+
+    As in SQL, neither such a test nor its negation holds for a missing value.
+    """
+
+    def node(sign: str, *parts: Syntax) -> Syntax:
+        return Syntax("operator", sign, parts, claim.span)
+
+    if claim.form == "call" and claim.value in ("like", "ilike") and claim.parts:
+        return node("neither", claim, node("null", claim.parts[0]))
+    if _is_operator(claim, "between"):
+        value, low, high = claim.parts
+        return node("or", node("<", value, low), node(">", value, high))
+    if not _is_operator(claim, "and", "or", "not") or not any(map(_opposite, claim.parts)):
+        return None
+    if claim.value == "not":
+        return claim.parts[0]
+    return node("or" if claim.value == "and" else "and", *(node("not", x) for x in claim.parts))
 
 
 def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None = None) -> Value:
@@ -107,6 +135,14 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
         bound = bound_of(scope, number) if number.is_whole else 0
         number = fitting(scope, number, bound, _negated)
         return replace(number, code=_negated(number), binding=Binding.SIGN, column=None, array="")
+    if sign == "neither":
+        return operate(scope, "not", [operate(scope, "or", parts)])
+    if sign == "null":
+        return Value(f"{scope.series(parts[0]).within()}.isna()", "boolean")
+    if sign == "between":
+        value, low, high = parts
+        ends = _compare(scope, ">=", value, low), _compare(scope, "<=", value, high)
+        return operate(scope, "and", ends)
     if sign == "in":
         return _membership(scope, parts[0], parts[1:])
     return _binary(scope, sign, parts, span)

@@ -213,9 +213,9 @@ class _Parser:
             return _joined("not", self._nested(self._claim), start=word.span)
         left = self._sum()
         if self._take("is"):
-            operator = "!=" if self._take("not") else "=="
-            null = self._expect("null", "price is not null")
-            return _joined(operator, left, Syntax("constant", None, span=null.span))
+            is_negated = self._take("not")
+            self._expect("null", "price is not null")
+            return _joined("not", _joined("null", left)) if is_negated else _joined("null", left)
         if self._take("not"):
             return _joined("not", self._test(left))
         if self._is_next(*_TESTS):
@@ -234,7 +234,7 @@ class _Parser:
         if (name := word.text.lower()) == "between":
             low = self._sum()
             self._expect("and", "price between 1 and 3")
-            return _joined("and", _joined(">=", left, low), _joined("<=", left, self._sum()))
+            return _joined("between", left, low, self._sum())
         if name != "in":
             return replace(_joined(name, left, self._sum()), form="call")
         if not self._take("("):

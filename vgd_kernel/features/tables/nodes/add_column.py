@@ -32,8 +32,8 @@ class AddColumn(TableStep):
 
     - **Operators**: `+ - * / // % ^`, `= != < <= > >=`, `and or not`, `in (1, 2)`
     - **As in SQL**: `between 1 and 3`, `is null`, `case when … then … else … end`, and `like` or
-      `ilike`, as in `name like "A%"`. Unlike in SQL, a condition on a missing value is false, so
-      its negation is true, and `is null` includes empty strings
+      `ilike`, as in `name like "A%"`. A missing value is neither `like` nor `not like` a pattern,
+      but unlike in SQL it passes `!=`, `not in` and other negated comparisons
     - **Conditionals**: `if`, `coalesce`, `is_empty`, `min`, `max`
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
       `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`
@@ -111,8 +111,17 @@ class AddColumn(TableStep):
             return
         if value is None:
             return
-        name = self.column.strip() or "result"
-        yield table.assign({name: Scope(table, "").stored(value)})
+        name, code = self.column.strip() or "result", Scope(table, "").stored(value)
+        dtypes = {} if table.frame is None or not value.is_decimal else table.frame.dtypes.to_dict()
+        has_scale = any(table.column(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
+        yield table.assign({name: code})
+        is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
+        if is_loose and "decimal_math" in code:
+            table.warn(
+                f'Column "{name}" is calculated from decimals and floats, or has over 38 digits, '
+                "so it has no fixed number of places, and files may get different types. Use "
+                "round(…, 2) for fixed places, or number(…) around the decimals for floats."
+            )
         if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np
 

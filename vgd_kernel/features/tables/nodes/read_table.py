@@ -8,9 +8,9 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any, ClassVar, Literal
+from typing import Annotated, Any, ClassVar, Literal, get_args
 
-from pydantic import Field
+from pydantic import BeforeValidator, Field
 
 from vgd_kernel.features.tables.nodes._formats.options import (
     ColumnType,
@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     TableError,
+    digits_of,
 )
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import scan_or_read
@@ -57,7 +58,9 @@ _TYPES = {
     "text": "Text",
     "number": "Number",
     "float": "Number, always a float",
+    "decimal(18,2)": "Exact decimal: decimal(18,2)",
     "date": "Date",
+    "day": "Date without a time",
     "boolean": "Boolean (yes or no)",
     "duration": "Duration",
 }
@@ -78,11 +81,20 @@ _PROGRESS_S = 0.5
 _SEPARATOR_KEYS = {"\t": "tab", " ": "space"}
 
 
+def _known_type(name: Any) -> Any:
+    if name not in get_args(ColumnType) and not digits_of(str(name)):
+        names = ", ".join(filter(None, get_args(ColumnType)))
+        raise ValueError(f"{names}, or a decimal of up to 38 digits, such as decimal(12,2)")
+    return name
+
+
 class TypeOfColumn(Item):
     """The type that a column is to have."""
 
     column: Text = text_field("", title="Column")
-    type: ColumnType = Field(default="text", title="Type")
+    type: Annotated[ColumnType | str, BeforeValidator(_known_type)] = Field(
+        default="text", title="Type"
+    )
 
 
 class ReadTable(TableFileNode):
@@ -97,7 +109,8 @@ class ReadTable(TableFileNode):
     and totals and notes below it are skipped. Codes such as `01067` stay text. A column that could
     be read in two ways (`03/04/2024`, `1,234`, `12E3`) stays text, and a warning asks you to
     choose. So does a column with text among its numbers or dates; set its type to read such cells
-    as empty. Times with a UTC offset keep their local time.
+    as empty. Times with a UTC offset keep their local time. The **column types** `decimal(12,2)`
+    and `day` give exact decimals and dates without a time.
 
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in
@@ -130,7 +143,7 @@ class ReadTable(TableFileNode):
             "dateOrder": hint(labels=_ORDERS, half=True),
             "types": hint(),
             "types.column": hint(widget="column", table="result", half=True),
-            "types.type": hint(labels=_TYPES, half=True),
+            "types.type": hint(widget="guessed", labels=_TYPES, half=True),
             "keepTypes": hint(),
             "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),

@@ -233,10 +233,14 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
         if "%S" in format:  # polars parses a format with a fraction several times more slowly
             fraction = texts.str.slice(20).str.pad_end(9, "0").cast(pl.Int64)
             dates += fraction.cast(pl.Duration("ns")).dt.cast_time_unit(unit)
-        layout.conversions.append(
-            dates.dt.replace_time_zone("UTC") if hasattr(dtype, "tz") else dates
-        )
+        dates = dates.dt.replace_time_zone("UTC") if hasattr(dtype, "tz") else dates
+        layout.conversions.append(dates.dt.date() if "date32" in dtype.name else dates)
         layout.has_dates = True
+    elif dtype.name.startswith("decimal"):
+        precision, scale = dtype.pyarrow_dtype.precision, dtype.pyarrow_dtype.scale
+        whole = f"[1-9][0-9]{{0,{precision - scale - 1}}}" if precision > scale else "0"
+        cell = f"-?(?:0|{whole})" + f"(?:[{layout.decimal}][0-9]{{1,{scale}}})?" * bool(scale)
+        layout.schema[name] = pl.Decimal(precision, scale)
     elif dtype.kind == "f" and not is_code_name(name):
         cell = float_pattern(layout.decimal)
     elif dtype.kind in "ib":

@@ -20,6 +20,12 @@ def stored(table, path):
     return write(from_arrow(table), str(path), Style(), LocalPublishing(), Options())
 
 
+def assert_same(copy, table, seed):
+    for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
+        assert own == declared or all(map(pa.types.is_dictionary, (own, declared))), seed
+    assert copy.to_pylist() == table.to_pylist(), seed
+
+
 @pytest.mark.parametrize("seeds", SEEDS)
 @pytest.mark.parametrize("module", [parquet, feather])
 def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
@@ -34,23 +40,20 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
             LocalPublishing(),
             Options(),
         )
-        copy = module.read_table(second)
-        for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
-            assert own == declared or all(map(pa.types.is_dictionary, (own, declared))), seed
-        assert copy.to_pylist() == table.to_pylist(), seed
+        assert_same(module.read_table(second), table, seed)
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
 def test_the_files_of_a_folder_have_the_types_of_one(seeds, tmp_path):
     for seed in seeds:
-        table, folder = typed_table(seed, without=("size",)), tmp_path / str(seed)
+        table, folder = typed_table(seed), tmp_path / str(seed)
         folder.mkdir()
         for at, rows in enumerate((table[:1], table[1:2], table[2:])):
             parquet.write_table(
                 rows.append_column("n", pa.repeat(at, len(rows))), folder / f"{at}.parquet"
             )
         copy = to_arrow(read_table(str(folder), Options()).frame).drop_columns("n")
-        assert copy.equals(parquet.read_table(folder).drop_columns("n")), seed
+        assert_same(copy, parquet.read_table(folder).drop_columns("n"), seed)
 
 
 @pytest.mark.parametrize("seeds", SEEDS)

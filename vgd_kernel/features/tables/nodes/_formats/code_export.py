@@ -225,6 +225,8 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     rule, column = reading.rules[name], reading.frame[name]
     if rule.doubt:
         raise TableError(f'column "{name}" can be read in two ways. Choose one.', field=rule.doubt)
+    if options.types.get(name) and isinstance(column.dtype, pd.ArrowDtype):
+        raise TableError(f'plain pandas has no type for column "{name}". Use to_python("flow").')
     if rule.kind == "native" or (rule.has_own_values and rule.kind != "text"):
         kinds = _KINDS.get(column.dtype.kind)
         return f"as_values({code}, {', '.join(map(literal, kinds))})" if kinds else code

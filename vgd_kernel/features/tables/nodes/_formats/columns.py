@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.nodes._formats.dates import (
 from vgd_kernel.features.tables.nodes._formats.kinds import FALSE, TRUE, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     NotNumbersError,
+    as_decimals,
     count,
     matches,
     plain_integers,
@@ -31,6 +32,8 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     Rule,
+    TableError,
+    digits_of,
     file_rows,
     listed,
     quoted,
@@ -43,6 +46,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
     SPELLED,
     read_durations,
 )
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_held
 from vgd_kernel.features.tables.nodes._table import is_code_name
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
@@ -240,7 +244,7 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
         reading.warnings.append(f"Column {quoted(name)} was read as text: {typed.remark}.")
     if typed.rule.caveat:
         reading.warnings.append(f"Column {quoted(name)} {typed.rule.caveat}.")
-    if typed.rule.formats and "/" in (zone := typed.values.type.tz or ""):
+    if typed.rule.formats and "/" in (zone := getattr(typed.values.type, "tz", None) or ""):
         reading.notes.append(
             f"Column {quoted(name)} was read in the time zone {zone}, which has its UTC offsets."
         )
@@ -256,16 +260,39 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
 
 
 def type_column(column: Column, options: Options) -> TypedColumn:
-    """Convert a column to its configured or inferred type."""
+    """Convert a column to its configured or inferred type.
+
+    Raises:
+        TableError: A number is too large for its decimal type.
+    """
     forced = options.types.get(column.name, "")
+    digits = digits_of(forced)
+    kind = "number" if digits or forced == "float" else "date" if forced == "day" else forced
+    typed = _of_kind(column, kind, options)
+    if kind == forced or typed.rule.kind == "text" or isinstance(typed.values, Sequence):
+        return typed
+    if digits:
+        try:
+            typed.values, rounded = as_decimals(typed.values, *digits)
+        except pa.ArrowInvalid:
+            text = f"column {quoted(column.name)} has a number that does not fit {forced}."
+            raise TableError(f"{text} Allow more digits.", field="types") from None
+        if rounded:
+            typed.rule.caveat = f"has numbers such as {rounded}, which were rounded to {forced}"
+    elif forced == "day":
+        local = pc.local_timestamp(typed.values)
+        typed.values = local.cast(pa.date32())
+        if count(pc.not_equal(pc.floor_temporal(local, unit="day"), local)):
+            typed.rule.caveat = "has times of day, which were dropped. The type date keeps them"
+    else:
+        typed.values = _as_floats(typed.values, may_round=True)
+    return typed
+
+
+def _of_kind(column: Column, forced: str, options: Options) -> TypedColumn:
     own_kind = _kind_of(column.values)
     if column.texts is None and column.values is None:
         return TypedColumn(column.objects, Rule("native"))
-    if forced == "float":
-        typed = type_column(column, replace(options, types={column.name: "number"}))
-        if _kind_of(typed.values) == "number" and typed.rule.kind != "text":
-            typed.values = _as_floats(typed.values, may_round=True)
-        return typed
     if options.keeps_types and forced in ("", "text") and (exact := _verbatim(column, options)):
         return exact
     if forced == "date" and (serials := _serial_days(column)) is not None:
@@ -273,7 +300,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         values = pa.array((_EXCEL_DAY_0 + days).as_unit("us"))
         return replace(serials, values=values, rule=Rule("date", is_mixed=True))
     if forced and own_kind not in ("", forced):
-        typed = type_column(Column(column.name, _all_texts(column)), options)
+        typed = _of_kind(Column(column.name, _all_texts(column)), forced, options)
         typed.rule.has_own_values, typed.rule.is_mixed = True, forced != "text"
         return typed
     if column.texts is None or (own_kind and column.texts.null_count == len(column.texts)):
@@ -333,13 +360,14 @@ def _serial_days(column: Column) -> TypedColumn | None:
 
 
 def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
-    is_forced = bool(options.types.get(column.name))
+    is_forced = bool(forced := options.types.get(column.name, ""))
+    is_exact = bool(digits_of(forced))
     texts = pc.utf8_trim_whitespace(column.texts)
     is_trimmed = not texts.equals(column.texts)
     is_wide = holds(texts, b"\xef\xbc") and bool(count(matches(texts, "[０-９]")))
     texts = pc.utf8_normalize(texts, "NFKC") if is_wide else texts
     if kind == "number":
-        values, rule = read_numbers(texts, options.decimal, is_forced=is_forced)
+        values, rule = read_numbers(texts, options.decimal, is_forced=is_forced, is_exact=is_exact)
         is_code = not is_forced and is_code_name(column.name)
         if is_code and count(matches(texts, SPELLED)):
             raise NotNumbersError(
@@ -372,7 +400,7 @@ def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
     if column.values is not None:
         if fitting and values.type != column.values.type and kind == "date":
             raise MixedDatesError("only some of its timestamps have a time zone")
-        own = column.values
+        own = column.values.cast(TEXT) if is_exact else column.values
         if fitting and values.type != own.type:  # integers mixed with fractions
             own, values = (_as_floats(each, may_round=is_forced) for each in (own, values))
         values = pc.coalesce(own, values) if fitting else own
@@ -469,6 +497,8 @@ def to_series(values: Any) -> pd.Series[Any]:
     """Convert typed values to a Series, with nullable integers and booleans if needed."""
     if isinstance(values, Sequence):
         return pd.Series(values, dtype=object)
+    if is_held(values.type) and values.type != pa.null():
+        return pd.Series(pd.arrays.ArrowExtensionArray(values))
     with_gaps = {pa.int64(): pd.Int64Dtype(), pa.bool_(): pd.BooleanDtype()}
     series: pd.Series[Any] = values.to_pandas(
         types_mapper=with_gaps.get if values.null_count else None

@@ -54,6 +54,7 @@ from vgd_kernel.features.tables.nodes._formats.separators import (
     first_rows,
     split,
 )
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_held
 from vgd_kernel.features.tables.nodes._table import is_code_name
 
 SAMPLE_BYTES = 128 * 1024
@@ -269,7 +270,8 @@ def _parse(
         typed = type_column(column_of(name, cells), options)
         marks = {rule.decimal for rule in (*rules.values(), typed.rule)} - {""}
         may_be_code = typed.rule.decimal and is_code_name(name)
-        if _is_plain(typed.rule) and len(marks) < 2 and not may_be_code:
+        is_plain = _is_plain(typed.rule) and not is_held(typed.values.type)
+        if is_plain and len(marks) < 2 and not may_be_code:
             rules[name], types[name] = typed.rule, typed.values.type
     decimal = next((rule.decimal for rule in rules.values() if rule.decimal), ".")
     has_lines = any("\n" in cell or "\r" in cell for row in body for cell in row)

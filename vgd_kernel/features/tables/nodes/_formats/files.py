@@ -216,7 +216,7 @@ def _adds_up(
         number, values = _number(cell, replace(options, decimal=decimal)), column.values
         if isinstance(number, datetime.timedelta) and getattr(values, "type", None) == _DURATION:
             number, values = number.total_seconds() * 1e6, values.cast(pa.int64())
-        is_numeric = getattr(values, "type", None) in (pa.int64(), pa.float64())
+        is_numeric = str(getattr(values, "type", "")).startswith(("int64", "double", "decimal"))
         if is_numeric and isinstance(number, int | float):
             figure = (pc.mean if is_mean else pc.sum)(values.cast(pa.float64(), safe=False))
             verdicts[source.name] = math.isclose(

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from decimal import Decimal
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -131,13 +132,16 @@ def _rounded_cell(texts: Any, values: Any) -> str:
     return ""
 
 
-def read_numbers(texts: Any, decimal: str, *, is_forced: bool) -> tuple[Any, Rule]:
+def read_numbers(
+    texts: Any, decimal: str, *, is_forced: bool, is_exact: bool = False
+) -> tuple[Any, Rule]:
     """Parse a column as numbers; invalid cells become null.
 
     Args:
         texts: The trimmed cells.
         decimal: The decimal separator; if empty, the one that fits more cells.
         is_forced: The user set the type to number.
+        is_exact: Return strings in plain notation, which `as_decimals` takes.
 
     Returns:
         The values, or None if both separators fit (`Rule.doubt`), and the parsing rule.
@@ -173,6 +177,9 @@ def read_numbers(texts: Any, decimal: str, *, is_forced: bool) -> tuple[Any, Rul
     if decimal == ",":
         texts = pc.replace_substring(texts, ",", ".")
     texts = pc.utf8_ltrim(texts, "+")
+    shift = partial(pc.replace_substring_regex, pattern=r"^([-\d.]+)$", replacement=r"\1e-2")
+    if is_exact:
+        return shift(texts) if rule.is_percent else texts, rule
     if not has_fractions and not rule.is_percent:
         try:
             return texts.cast(pa.int64()), rule
@@ -186,9 +193,22 @@ def read_numbers(texts: Any, decimal: str, *, is_forced: bool) -> tuple[Any, Rul
             raise NotNumbersError(reason)
         rule.caveat = f"was rounded to about 16 digits: {reason}"
     if rule.is_percent:  # dividing would make 0.12300000000000001 of 12.3%
-        shifted = pc.replace_substring_regex(texts, r"^([-\d.]+)$", r"\1e-2").cast(pa.float64())
+        shifted = shift(texts).cast(pa.float64())
         values = pc.if_else(matches(texts, "[eE]"), pc.divide(values, 100.0), shifted)
     return values, rule
+
+
+def as_decimals(numbers: Any, precision: int, scale: int) -> tuple[Any, str]:
+    """Return numbers as decimals, and the first one that had to be rounded, if any.
+
+    Raises:
+        ArrowInvalid: A number is too large.
+    """
+    texts, kind = numbers.cast(pa.large_string()), pa.decimal128(precision, scale)
+    exact = texts.cast(pa.decimal256(76, 38))
+    rounded = pc.round(exact, scale, "half_towards_infinity")
+    changed = texts.filter(pc.not_equal(exact, rounded))
+    return rounded.cast(kind), changed[0].as_py() if len(changed) else ""
 
 
 def _refuse_codes(texts: Any, *, has_fractions: bool) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Literal
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 Format = Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"]
-ColumnType = Literal["", "text", "number", "float", "date", "boolean", "duration"]
+ColumnType = Literal["", "text", "number", "float", "date", "day", "boolean", "duration"]
 DateOrder = Literal["", "dmy", "mdy", "ymd"]
 
 KEEP_TYPES = '"Keep the source\'s types"'
@@ -42,6 +43,7 @@ class Options:
         footer_rows: The number of nonempty rows to skip at the end.
         sheet: Sheet of a workbook, table of a database, or key of a JSON object; ``*`` for all
             sheets.
+        types: By column, a `ColumnType` or a decimal type; see `digits_of`.
         keeps_types: No string is converted or trimmed unless its column has a type in ``types``.
         is_strict: An invalid cell or row is an error, not a warning.
         joins_columns: Files may have different columns.
@@ -62,7 +64,7 @@ class Options:
     header_rows: int | None = None
     footer_rows: int | None = None
     sheet: str = ""
-    types: Mapping[str, ColumnType] = field(default_factory=dict)
+    types: Mapping[str, str] = field(default_factory=dict)
     keeps_types: bool = False
     is_strict: bool = False
     joins_columns: bool = False
@@ -179,6 +181,13 @@ class Reading:
             error.bad_rows = rows()
             raise error
         self.warnings.append(f"{seen}; {outcome}.")
+
+
+def digits_of(column_type: str) -> tuple[int, int] | None:
+    """Return the precision and scale of a type such as ``decimal(12,2)``; None for other types."""
+    match = re.fullmatch(r"(?i)decimal ?\((\d\d?), ?(\d\d?)\)", column_type)
+    precision, scale = map(int, match.groups()) if match else (0, 0)
+    return (precision, scale) if max(scale, 1) <= precision <= 38 else None
 
 
 def file_rows(

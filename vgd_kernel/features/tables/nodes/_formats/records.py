@@ -105,7 +105,8 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
         rows = value["data"]  # pandas's "split"
         if isinstance(rows, list) and all(isinstance(row, list) for row in rows):
             reading.irregularity = "its column names are stored separately from its rows"
-            names = unique_names([text_of(name) for name in value["columns"]])
+            names = [text_of(name) for name in value["columns"]]
+            names = unique_names(names + [""] * (max(map(len, rows), default=0) - len(names)))
             value = [dict(zip(names, row, strict=False)) for row in rows]
     if isinstance(value, dict) and (tables := dict(_tables(value))):
         reading.sheets = list(tables)
@@ -146,7 +147,8 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
         if all(key.isdigit() for key in items[0]):  # what pandas writes by default
             keys = dict.fromkeys(key for item in items for key in item)
             return [{name: cells.get(key) for name, cells in value.items()} for key in keys]
-        return [{"key": key, **row} for key, row in value.items()]
+        name = unique_names([*{key for row in items for key in row}, "key"])[-1]
+        return [{name: key, **row} for key, row in value.items()]
     reading.irregularity = "it is not a list of rows"
     if items and all(isinstance(item, list) for item in items):
         if len(lengths := {len(item) for item in items}) > 1:

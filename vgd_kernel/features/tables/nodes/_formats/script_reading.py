@@ -252,15 +252,18 @@ def as_values(cells: pd.Series, *kinds: str) -> pd.Series:
 
 
 def flat_row(row: dict[str, Any], prefix: str = "") -> dict[str, Any]:
-    """Return the cells of a JSON object; those of its objects come last."""
+    """Return the cells of a JSON object, its objects last; a second "a.b" becomes "a.b 2"."""
     cells: dict[str, Any] = {}
-    nested = cells if prefix else {}
-    for key, cell in row.items():
-        if isinstance(cell, dict):
-            nested |= flat_row(cell, f"{prefix}{key}.")
-        else:
-            cells[prefix + key] = cell
-    return cells | nested
+    items = row.items() if prefix else sorted(row.items(), key=lambda x: isinstance(x[1], dict))
+    for key, item in items:
+        is_object = isinstance(item, dict)
+        own = flat_row(item, f"{prefix}{key}.") if is_object else {prefix + key: item}
+        for name, cell in own.items():
+            free, number = name, 1
+            while free in cells:
+                free = f"{name} {(number := number + 1)}"
+            cells[free] = cell
+    return cells
 
 
 def in_order(paths: list[str]) -> list[str]:

@@ -150,11 +150,15 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
     result = take_rows(left, pairs["left"])
     for name in on if how in ("right", "outer") else ():
         sides = [left[name], right[name]]
-        kinds = {key_kind(side) for side in sides if side.count()}
-        if not pairs["left"].hasnans and (len(kinds) > 1 or sides[0].dtype == sides[1].dtype):
-            continue
+        kinds = {key_kind(side) for side in sides}
         if kinds == {"text", "number"}:
             sides = [key_text(side) for side in sides]
+        elif kinds == {"text", "date"}:
+            dates = [x if key_kind(x) == "date" else parse_times(iso_dates(x)) for x in sides]
+            is_complete = all(a.count() == b.count() for a, b in zip(dates, sides, strict=True))
+            sides = dates if is_complete else [key_text(side) for side in sides]
+        elif not pairs["left"].hasnans and sides[0].dtype == sides[1].dtype:
+            continue
         both = append_rows(*(side.to_frame(name) for side in sides))
         result[name] = take_rows(both, pairs["left"].fillna(pairs["right"] + len(left)))[name]
     return add_matches(result, right.drop(columns=on), pairs["right"])
