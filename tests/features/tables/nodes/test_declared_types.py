@@ -1,6 +1,7 @@
 """What a source declares is kept from read to write."""
 
 import datetime
+import json
 import sqlite3
 from contextlib import closing
 from decimal import Decimal
@@ -247,3 +248,31 @@ def test_columns_can_be_read_as_decimals_and_days():
 def test_every_json_value_gets_a_column(text, row):
     Path("t.json").write_text(text)
     assert read("t.json").frame.to_dict("records") == [row]
+
+
+def test_a_column_that_is_text_in_one_sheet_is_text_in_all_cells():
+    with pd.ExcelWriter("w.xlsx") as book:
+        for sheet, cells in (("a", [1, 2]), ("b", ["3", 4.5])):
+            pd.DataFrame({"v": cells}).to_excel(book, sheet_name=sheet, index=False)
+    assert list(read("w.xlsx", sheet="*", keeps_types=True).frame["v"]) == ["1", "2", "3", "4.5"]
+
+
+def test_nested_times_keep_their_zone_and_nanoseconds():
+    at = pd.Timestamp("2024-03-31 03:00:00.000000001", tz="Europe/Berlin")
+    kind = pa.timestamp("ns", "Europe/Berlin")
+    row, fields = {"at": at, "id": ID}, pa.struct({"at": kind, "id": pa.int64()})
+    table = pa.table({
+        "list": pa.array([[at], None], pa.list_(kind)),
+        "row": pa.array([row, {}], fields),
+        "rows": pa.array([[row, {}], []], pa.list_(fields)),
+        "map": pa.array([[("k", at)], None], pa.map_(pa.string(), kind)),
+    })  # fmt: skip
+    parquet.write_table(table, "in.parquet")
+    source = Flow().read_table("in.parquet")
+    source.write_table("out.jsonl")
+    finish(source.python("return msg").write_table("out.parquet"))
+    assert parquet.read_table("out.parquet").equals(parquet.read_table("in.parquet"))
+    text, own = at.isoformat(), {"at": at.isoformat(), "id": ID}
+    rows = [own, {"at": None, "id": None}]
+    first = json.loads(Path("out.jsonl").read_text().splitlines()[0])
+    assert first == {"list": [text], "row": own, "rows": rows, "map": [["k", text]]}

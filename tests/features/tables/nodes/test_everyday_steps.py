@@ -112,13 +112,13 @@ def test_incomplete_sql_syntax_says_what_is_missing(formula, advice):
 
 @every_typing
 def test_a_date_is_built_from_its_parts(table):
-    expected = answer('select make_date("end", "case", id + 21) from t')
+    expected = duckdb.from_df(TABLE).select('make_date("end", "case", id + 21)').fetchall()
     assert rows(add("date(end, case, id + 21)").apply(table)[0][["x"]]) == expected
 
 
 @pytest.mark.parametrize("parts", ["2023, 2, 29", "2024, 13, 1", "2024, 1, 0", "2024, 1.5, 1"])
 def test_parts_of_no_date_are_refused(parts):
-    with pytest.raises(ExpressionError, match="is no date"):
+    with pytest.raises(ExpressionError, match="in row 6 is no date"):
         add(f"date({parts})").apply(TABLE)
 
 

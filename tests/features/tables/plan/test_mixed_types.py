@@ -17,6 +17,7 @@ from typed_tables import COLUMNS, comparable
 
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes._table import kind_of
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.lowering.dtypes import from_pandas
 from vgd_kernel.model import installed
@@ -205,3 +206,36 @@ def test_decimals_without_a_fixed_scale_give_a_warning_with_any_rows():
         ):
             frame, warnings = formula(text)[0].apply(part)
             assert (to_arrow(frame)["x"].type, warnings) == (stored, [])
+
+
+@pytest.mark.parametrize(
+    ("first", "texts"),
+    [
+        ("count", "mean(x); median(x); std(x); x - min(x); max(x, 1); rank(x); 7 % x"),
+        ("local", "max(x); x + id / 7; date(text(x)) - x; date(2024, month(x), 1)"),
+        ("seen", "min(x); x + id / 7; date(text(x))"),
+        ("took", "max(x); mean(x)"),
+    ],
+)
+def test_a_formula_has_one_type_with_any_rows(first, texts):
+    variants = variants_of(first, "tiny")
+    for text in texts.split("; "):
+        frames = (formula(text)[0].apply(from_arrow(x))[0] for x in (*variants, variants[0][:0]))
+        assert len({to_arrow(frame)["x"].type for frame in frames}) == 1, text
+
+
+@pytest.mark.parametrize("name", ["ref", "amount", "serial", "born", "ids"])
+def test_the_items_of_split_lists_keep_their_type(name):
+    kind, (item, *_) = COLUMNS[name]
+    step = DatesAndTexts(column="x", action="rows")
+    lists = pa.array([[item], None, [None, item], []], pa.list_(kind))
+    for x, items in (
+        (lists, [item, None, None, item, None]),
+        (lists[1:], [None, None, item, None]),
+    ):
+        assert to_arrow(step.apply(from_arrow(pa.table({"x": x})))[0])["x"].equals(
+            pa.chunked_array([items], kind)
+        )
+    pairs = pa.array([[("a", item)], None], pa.map_(pa.string(), kind))
+    rows = to_arrow(step.apply(from_arrow(pa.table({"x": pairs})))[0])
+    assert rows["x"].to_pylist() == [{"key": "a", "value": item}, None]

@@ -244,9 +244,10 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
         else:
             right = constant(float(right.constant))
     elif sign in ("//", "%") and left.is_whole and right.is_whole and right.constant is UNDEFINED:
-        right = operand(
-            scope, Value(f"integer_divisor({right.code})", "number", is_single=right.is_single)
-        )
+        has_gaps = sign == "%" and not right.is_single
+        scope.may_gain_na |= has_gaps
+        divisor = f"integer_divisor({right.code}{', has_gaps=True' * has_gaps})"
+        right = operand(scope, Value(divisor, "number", is_single=right.is_single))
     before, behind = (Binding.ATOM, Binding.SIGN) if sign == "**" else (binding, binding + 1)
 
     def write(first: Value) -> str:
@@ -315,7 +316,8 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         if date.has_zone:
             days = scope.series(scope.to("number", right)).within() + " * -1.0" * (sign == "-")
             return Value(f"add_days({scope.series(date).code}, {days})", "date", has_zone=True)
-        span = f'pd.to_timedelta({scope.to("number", right).code}, unit="D")'
+        days = scope.to("number", right).code
+        span = f'pd.to_timedelta({days}, unit="D")' if right.is_single else f"day_spans({days})"
     code = f"{date.within(Binding.SUM)} {sign} {span}"
     return Value(code, "date", Binding.SUM, is_single=is_single, has_zone=date.has_zone)
 

@@ -136,8 +136,17 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         codes[0] = scope.series(first).within()
         if name == "abs" and first.is_whole:
             codes[0] = f"expect_negatable({codes[0]})"
+    if name in ("mean", "median", "std") and _has_no_values(scope, codes[0]):
+        return Value(f'column_summary({codes[0]}, "{name}")', kind)
     code = template.format(*codes, table=scope.table)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
+
+
+def _has_no_values(scope: Scope, code: str) -> bool:
+    """Return whether a column has a type but only empty cells."""
+    table = scope.table
+    cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
+    return cells is not None and cells.dtype != object and not cells.count()
 
 
 def check_pattern(pattern: str, field: str, span: Span | None = None) -> re.Pattern[str]:
@@ -299,7 +308,13 @@ def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
         problem = f"date was called with {len(arguments)} arguments"
         raise scope.wrong(problem, "Use date(text) or date(year, month, day).", arguments[0].span)
     parts = (scope.series(scope.to("number", value)).code for value in arguments)
-    return Value(f"make_dates({', '.join(parts)})", "date")
+    code, table = f"make_dates({', '.join(parts)})", scope.table
+    try:
+        if table.frame is not None:
+            evaluate(code, {table.name: table.frame})
+    except ValueError as error:
+        raise scope.wrong(str(error), "Correct such rows, or filter them out.", None) from None
+    return Value(code, "date", is_day=True)
 
 
 def _extreme(name: str) -> Write:
@@ -316,14 +331,20 @@ def _extreme(name: str) -> Write:
             return same[0].like(
                 f'decimal_extreme("{name}", {", ".join(map(scope.decimals, same))})'
             )
+        column = scope.series(same[0]).within()
         if same[1:]:
             columns = ", ".join(scope.series(value).code for value in same)
-            return same[0].like(f"pd.concat([{columns}], axis=1).{name}(axis=1)")
+            code = f"pd.concat([{columns}], axis=1).{name}(axis=1)"
+            if frame is not None and not len(frame):  # pandas would give floats
+                code = f"common_type({code}.astype('object'), {column})[0]"
+            return same[0].like(code)
+        if kinds != {"text"} and _has_no_values(scope, column):
+            return same[0].like(f'column_summary({column}, "{name}")')
         if kinds == {"text"} and frame is not None and first.column:
             is_code = functions()["has_codes"](frame[first.column])
             code = f"comparable_text({first.code}).{name}()"
             return Value(code, "text" if is_code else "number", is_single=True, is_numeral=is_code)
-        return replace(same[0].like(f"{scope.series(same[0]).within()}.{name}()"), is_single=True)
+        return replace(same[0].like(f"{column}.{name}()"), is_single=True)
 
     return write
 

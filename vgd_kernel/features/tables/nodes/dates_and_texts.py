@@ -303,7 +303,7 @@ def _guess(table: Table, name: str, order: Order) -> str:
 
 def _has_lists(table: Table, name: str) -> bool:
     if table.frame is None or (column := table.frame[name]).dtype != object:
-        return table.frame is not None and bool(re.match(r"\w*list<", column.dtype.name))
+        return table.frame is not None and bool(re.match(r"\w*list<|map<", column.dtype.name))
     return {type(cell).__name__ for cell in column.dropna()} in ({"list"}, {"ndarray"})
 
 

@@ -26,6 +26,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, with_string_types
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows
+from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
@@ -121,7 +122,7 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
     conflicts = _mixed_units(parts, options) | conflicts
     for at, (source, part) in enumerate(parts):
         names = [name for name in part.frame.columns if _folded(name) in conflicts]
-        if any(kind_of(part.frame[name]) != "text" for name in names):
+        if not all(is_strings(part.frame[name]) for name in names):
             types: dict[str, Any] = {**options.types, **dict.fromkeys(names, "text")}
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
     for name, files in conflicts.items():

@@ -114,9 +114,13 @@ def float_divmod(left: Any, sign: str, right: Any) -> Any:
     return pd.Series(clean, cells.index, cells.dtype) if np.ndim(result) else clean[0]
 
 
-def integer_divisor(values: Any) -> Any:
-    """Return integers as floats if one is 0, because pandas' nullable 1 // 0 is 0."""
-    return values * 1.0 if pd.Series(values == 0).any() else values
+def integer_divisor(values: Any, has_gaps: bool = False) -> Any:
+    """Return integers as floats if one is 0, or with gaps for 0; pandas' nullable 1 // 0 is 0."""
+    if not has_gaps and pd.Series(values == 0).any():
+        return values * 1.0
+    if not np.ndim(values) or not (is_void := values.fillna(0) == 0).any():
+        return values
+    return values.mask(is_void, 1).astype("Int64").mask(is_void)  # pandas sees a 0 behind a gap too
 
 
 def decimal_math(left: Any, sign: str, right: Any) -> Any:

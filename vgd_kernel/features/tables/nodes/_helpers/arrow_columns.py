@@ -111,7 +111,17 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
 
 def object_cells(array: Any) -> Any:
     """Return an Arrow array as Python objects; nested integers stay exact beside nulls."""
-    return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
+    if not re.search(r"<.*tz=|(struct|map)<.*\[ns", str(array.type)):
+        return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
+
+    def with_arrays(cell: Any) -> Any:
+        if isinstance(cell, dict):
+            return {key: with_arrays(item) for key, item in cell.items()}
+        if isinstance(cell, list):
+            return np.fromiter(map(with_arrays, cell), object, len(cell))
+        return cell
+
+    return with_arrays(array.to_pylist())  # to_pandas() drops zones, and has nanoseconds as numbers
 
 
 def as_objects(frame: Any) -> Any:

@@ -11,7 +11,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
 from vgd_kernel.features.tables.nodes._helpers.gaps import make_table
 
 
@@ -108,6 +108,17 @@ def is_nested(values: Any) -> bool:
 def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) -> Any:
     """Repeat each row for each part of its text, or of its list. An empty cell keeps its row."""
     cells, is_text = cells.reset_index(drop=True), separator is not None
+    if not is_text and is_nested(cells):
+        import pyarrow as pa
+
+        lists = pa.chunked_array(pa.array(cells)).combine_chunks()
+        if pa.types.is_map(lists.type):
+            lists = lists.cast(pa.list_(lists.type.field(0)))
+        sizes = lists.value_lengths().fill_null(0).to_numpy()
+        rows = table.take(sources := np.repeat(np.arange(len(sizes)), np.maximum(sizes, 1)))
+        has_item = sizes[sources] > 0
+        items = lists.flatten().take(pa.array(has_item.cumsum() - 1, mask=~has_item))
+        return rows.reset_index(drop=True).assign(**{name: from_arrow(pa.table({"": items}))[""]})
     parts = (cells.str.split(separator or None, regex=False) if is_text else cells).explode()
     rows = table.take(parts.index).reset_index(drop=True)
     if is_text:

@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.nodes._helpers.decimals import (
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
+from vgd_kernel.features.tables.nodes._helpers.times import day_spans
 
 
 def add_up(values: Any, groups: Any, running: bool = False) -> Any:
@@ -88,9 +89,14 @@ def column_median(values: Any) -> Any:
     return float_math(values.median(), "*", 1)
 
 
+def column_summary(values: Any, function: str) -> Any:
+    """Return an aggregate in every row, since a missing scalar would have no type."""
+    return values.groupby(np.zeros(len(values), "int8")).transform(function)
+
+
 def column_rank(values: Any) -> Any:
     """Return ranks that start at the largest value; an empty cell has none."""
-    ranks = values.rank(method="min", ascending=False)
+    ranks = values.rank(method="min", ascending=False).astype("float64")
     if ranks.count() > values.count():  # pandas 2 ranks the empty cells of nullable types
         ranks = ranks.mask(values.isna()).rank(method="min")
     return ranks
@@ -212,7 +218,7 @@ def over_window(
         is_duration = values.dtype.kind == "m"
         numbers = pd.Series(as_floats(values.dt.total_seconds() if is_duration else values))
         result = moving_average(numbers, groups, size).set_axis(keys.index)
-        result = pd.to_timedelta(result, unit="s") if is_duration else result
+        result = day_spans(result / 86_400) if is_duration else result
     elif function == "share":
         values = values.dt.total_seconds() if values.dtype.kind == "m" else values
         totals = as_floats(add_up(values, groups))[groups]
@@ -226,6 +232,7 @@ __all__ = (
     "column_median",
     "column_rank",
     "column_sum",
+    "column_summary",
     "correlate_groups",
     "fill_groups",
     "over_window",

@@ -44,7 +44,8 @@ def parse_times(values: Any, format: str = "ISO8601") -> Any:
     """Parse dates. Times with UTC offsets get a zone that shows their local time, or else UTC."""
     texts, suffix = values.astype("string"), r"(:\d\d(?:\.\d+)?) ?(?:Z|[-+]\d\d(?::?\d\d)?)$"
     if not texts.str.contains(suffix.replace("(", "(?:", 1)).any():
-        return pd.to_datetime(values, format=format, errors="coerce")
+        times = pd.to_datetime(values, format=format, errors="coerce")
+        return times.dt.as_unit("us") if times.dt.unit == "s" and not times.count() else times
     moments = pd.to_datetime(values, format=format, errors="coerce", utc=True)
     clocks = texts.str.replace(suffix, r"\1", regex=True)
     local = pd.to_datetime(clocks, format=format.replace("%z", "").strip(), errors="coerce")
@@ -81,11 +82,16 @@ def in_zone(local: Any, zone: Any) -> Any:
     return local.dt.tz_localize(zone, ambiguous=is_summer, nonexistent=pd.Timedelta(hours=1))
 
 
+def day_spans(days: Any) -> Any:
+    """Return numbers of days as durations; pandas would choose the unit by the values."""
+    return pd.to_timedelta(days, unit="D").dt.round("us").dt.as_unit("us")
+
+
 def add_days(dates: Any, days: Any) -> Any:
     """Add days. Whole days keep the time of day when the clocks change."""
     whole = np.trunc(days.astype("float64"))
-    moved = in_zone(dates.dt.tz_localize(None) + pd.to_timedelta(whole, unit="D"), dates.dt.tz)
-    return moved.where(whole != 0, dates) + pd.to_timedelta(days - whole, unit="D")
+    moved = in_zone(dates.dt.tz_localize(None) + day_spans(whole), dates.dt.tz)
+    return moved.where(whole != 0, dates) + day_spans(days - whole)
 
 
 def add_months(dates: Any, months: Any) -> Any:
@@ -108,7 +114,10 @@ def make_dates(years: Any, months: Any, days: Any) -> Any:
     dates = starts + (day - 1).astype("timedelta64[D]")
     is_valid = (parts == [year, month, day]).all(axis=0) & (dates.astype("datetime64[M]") == starts)
     if (is_wrong := ~is_valid & ~is_empty).any():
-        raise ValueError("year {:g}, month {:g}, day {:g} is no date".format(*parts.T[is_wrong][0]))
+        at = is_wrong.argmax()
+        row = (years.index[at] if years.index.dtype.kind in "iu" else at) + 1
+        text = "Year {:g}, month {:g}, day {:g} in row {} is no date"
+        raise ValueError(text.format(*parts[:, at], row))
     return pd.Series(dates.astype("datetime64[us]"), years.index).mask(is_empty)
 
 
@@ -159,6 +168,7 @@ __all__ = (
     "add_days",
     "add_months",
     "count_unread",
+    "day_spans",
     "expect_format",
     "fill_periods",
     "in_zone",
