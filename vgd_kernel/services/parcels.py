@@ -9,6 +9,7 @@ Decoding never runs code.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from itertools import chain
 from operator import itemgetter
 from typing import Any
@@ -27,8 +28,11 @@ PORTABLE = "strings, numbers, lists, objects, dates, buffers, arrays or tables"
 APART_BYTES = 8192
 """Binary values of this size are sent out of band; copying smaller ones is cheaper."""
 
-_APART, _ARRAY, _OBJECTS, _TABLE, _REQUEST, _RESPONSE, _ARROW = range(40, 47)
+_APART, _ARRAY, _OBJECTS, _TABLE, _REQUEST, _RESPONSE, _ARROW, _CELL = range(40, 48)
 """Codes of extensions, beside those of `encoding`; both ends must know them."""
+
+_CELLS = ("Decimal", "UUID", "Timestamp", "Timedelta")
+"""Types that only the cells of a table may hold, as in the lists and structs of a Parquet file."""
 
 _ARRAY_32 = b"\xdd"
 """MessagePack's head of an array with four bytes of length."""
@@ -49,6 +53,7 @@ class Packer:
         self._lend = lend
         self._max_bytes = max_bytes
         self._arrow = arrow
+        self._is_in_table = False
         self._apart: list[Any] = []
         self._pack: Callable[[Any], bytes] = msgpack.Packer(
             default=self._extend, strict_types=True
@@ -125,8 +130,17 @@ class Packer:
         if kind is HttpResponse:
             name = self._lend(value)
             return msgpack.ExtType(_RESPONSE, self._nested([name, dict(value.request)]))
+        if self._is_in_table and kind.__name__ in _CELLS:
+            from vgd_kernel.services import lossless
+
+            with suppress(MessageError):
+                return msgpack.ExtType(_CELL, self._nested(lossless.write(value)))
         if kind.__module__.partition(".")[0] == "pandas":
-            return self._table(value)
+            was_in_table, self._is_in_table = self._is_in_table, True
+            try:
+                return self._table(value)
+            finally:
+                self._is_in_table = was_in_table
         if kind.__module__ == "numpy" and kind.__name__ == "ndarray":
             return self._array(value)
         return extend(value, self._nested)
@@ -141,7 +155,8 @@ class Packer:
         from vgd_kernel.services.tables.arrow import to_arrow
 
         parts, stream = to_arrow(value)
-        packed = self._nested([parts, len(stream)])
+        notes = {key: text for key, text in value.attrs.items() if type(key) is type(text) is str}
+        packed = self._nested([parts, len(stream), notes])  # these have the declared column types
         self._apart += stream  # behind what columns of objects have put there
         return msgpack.ExtType(_ARROW, packed)
 
@@ -205,7 +220,7 @@ class Unpacker:
             try:
                 return lenient._restore(code, data)
             except Exception as error:
-                if code > _ARROW:  # of a newer worker; it may own some of the values in `apart`
+                if code > _CELL:  # of a newer worker; it may own some of the values in `apart`
                     raise
                 errors.append(error)
                 return None
@@ -258,7 +273,13 @@ class Unpacker:
                 stream = [self._take() for _ in range(inner[1])]
                 from vgd_kernel.services.tables.arrow import from_arrow
 
-                return from_arrow(inner[0], stream)
+                table = from_arrow(inner[0], stream)
+                table.attrs.update(*inner[2:3])
+                return table
+            case 47:  # _CELL
+                from vgd_kernel.services import lossless
+
+                return lossless.read(inner)
         raise ValueError(f"unknown value kind {code}; the other worker is newer than this one")
 
 

@@ -3,13 +3,19 @@
 import pyarrow as pa
 import pytest
 from pyarrow import feather, parquet
-from typed_tables import changed_columns, typed_table
+from typed_tables import COLUMNS, changed_columns, typed_table
 
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_declared,
+    as_objects,
+    from_arrow,
+    to_arrow,
+)
 from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.services.parcels import Packer, Unpacker, join
 
 pytestmark = pytest.mark.integration
 
@@ -41,6 +47,19 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
             Options(),
         )
         assert_same(module.read_table(second), table, seed)
+
+
+def test_a_wire_between_workers_keeps_the_schema():
+    columns = {"map": pa.array([[("k", 1)], None], pa.map_(pa.string(), pa.int64()))}
+    for name, (kind, values) in COLUMNS.items():
+        columns[name] = pa.array([values[0], None], kind)
+        columns[f"{name} lists"] = pa.array([values[:1], values[-1:]], pa.list_(kind))
+    table = pa.table(columns).drop_columns("size lists")
+    parcel = Packer(id, 10**6, arrow=True).pack({"payload": as_objects(from_arrow(table))})
+    (msg,) = Unpacker().unpack(join([parcel]), [*map(bytes, parcel[1:])], id)
+    copy = to_arrow(as_declared(msg["payload"]))
+    for name in table.column_names:
+        assert_same(copy.select([name]), table.select([name]), name)
 
 
 @pytest.mark.parametrize("seeds", SEEDS)

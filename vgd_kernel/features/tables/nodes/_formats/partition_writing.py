@@ -70,6 +70,7 @@ def write_partitions(
         for stale in () if style.appends else old - targets.keys():
             options.guard.check_path(stale, write=True)
             stale.unlink()
+            stale.with_name(f".{stale.name}.crc").unlink(missing_ok=True)  # Spark's checksum
             with contextlib.suppress(OSError):  # it has other files
                 for parent in stale.relative_to(folder).parents[:-1]:
                     (folder / parent).rmdir()

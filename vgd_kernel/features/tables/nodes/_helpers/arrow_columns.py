@@ -119,7 +119,7 @@ def object_cells(array: Any) -> Any:
             return {key: with_arrays(item) for key, item in cell.items()}
         if isinstance(cell, list):
             return np.fromiter(map(with_arrays, cell), object, len(cell))
-        return cell
+        return pd.Timestamp(cell) if getattr(cell, "tzinfo", None) else cell
 
     return with_arrays(array.to_pylist())  # to_pandas() drops zones, and has nanoseconds as numbers
 
