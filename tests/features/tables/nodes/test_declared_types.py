@@ -173,7 +173,9 @@ def test_written_partitions_are_replaced_or_appended_to():
     pd.testing.assert_frame_equal(store([0, 1, 2]), SALES)
     rows = duckdb.sql("SELECT v, year, region FROM 'sales/*/*/*.parquet' ORDER BY v").fetchall()
     assert rows == [(1, 2023, "N/1"), (2, 2023, "S"), (3, 2024, None)]
+    next(Path("sales/year=2024").iterdir()).joinpath(".part-0.parquet.crc").touch()
     assert store([1])["v"].tolist() == [2]
+    assert not Path("sales/year=2024").exists()
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
 
 

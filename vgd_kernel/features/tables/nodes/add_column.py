@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import TERMS
 from vgd_kernel.features.tables.nodes._expression_parser import parse
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError, Term
 from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
@@ -113,7 +113,7 @@ class AddColumn(TableStep):
             return
         name, code = self.column.strip() or "result", Scope(table, "").stored(value)
         dtypes = {} if table.frame is None or not value.is_decimal else table.frame.dtypes.to_dict()
-        has_scale = any(table.column(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
+        has_scale = any(literal(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
         yield table.assign({name: code})
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
         if is_loose and "decimal_math" in code:
