@@ -289,6 +289,16 @@ async def test_a_corrected_file_reaches_every_branch_of_a_retry(run, tmp_path, s
     assert "not read again: sales.csv" in note
 
 
+async def test_a_retry_names_a_reader_whose_file_it_cannot_compare(run, tmp_path):
+    (tmp_path / "sales.csv").write_text(sales(5))
+    entries = flow(
+        node("go", "inject", "name"), code("name", "return {'filename': 'sales.csv'}", "read"),
+        node("read", "read table", "fail"), code("fail", FAIL),
+    )  # fmt: skip
+    [warning] = run.plan(await run(entries), entries).plan.warnings
+    assert warning.startswith('The file of "read" was not read again.')
+
+
 async def test_a_file_that_the_run_wrote_before_reading_it_has_not_changed(run, tmp_path):
     (tmp_path / "sales.csv").write_text(sales(5))
     entries = flow(

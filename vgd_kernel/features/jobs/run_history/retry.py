@@ -25,6 +25,7 @@ from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
 from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, reuse_warning
 from vgd_kernel.features.jobs.running.folder import repeat_warning
+from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
@@ -157,6 +158,13 @@ class Retry:
         plan.note += f" Not run again: {self._names(effects[:8])}." if effects else ""
         if files := sorted({name for id in skipped for name in self._changed_files(id)}):
             plan.warnings.append(f"Changed since, but not read again: {', '.join(files[:8])}.")
+        readers = (
+            id for id in new.upstream(plan.nodes) if id in skipped and self._reads_unseen(id)
+        )
+        if unseen := self._names(readers):
+            plan.warnings.append(
+                f"The file of {unseen} was not read again. If it has changed, start a new run."
+            )
         plan.note = " ".join([plan.note, *plan.warnings])
         for id in filter(new.is_step, skipped):
             plan.warnings += self._stored.nodes[id]["warnings"]
@@ -315,6 +323,11 @@ class Retry:
             return set()
         before = self._stored.nodes[id].get("files", {})
         return {name for name in {*now, *before} if now.get(name) != before.get(name)}
+
+    def _reads_unseen(self, id: str) -> bool:
+        """Return whether a node has read a file without a stamp: a URL, or a message's path."""
+        is_reader = builtin_type(self._new.kind(id)) in ("file in", "read table")
+        return is_reader and not self._stored.nodes[id].get("files")
 
     def _errors(self, id: str) -> list[Json]:
         return list(self._stored.nodes[id]["errors"])

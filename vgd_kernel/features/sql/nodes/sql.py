@@ -222,7 +222,8 @@ class Sql(NodeWithCredentials):
             ),
             "query": hint(
                 description=(
-                    "Use :name or ? as placeholders. Values come from msg.params or the payload."
+                    "Use :name or ? as placeholders. Values come from msg.params or the payload. "
+                    "It is not used if Write to table is set, under Tables."
                 )
             ),
             "sample": hint(widget="database", description='JSON, such as {"id": 7}.'),
