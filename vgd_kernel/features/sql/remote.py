@@ -51,7 +51,7 @@ _CATALOGS = frozenset({"information_schema", "mysql", "performance_schema", "sys
 _REFUSED_AS_READ_ONLY, _CANCELLED = "25006", "57014"  # SQLSTATE
 _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _TYPE_MISMATCHES = ("42883", "42804")  # of a function or an operator, and of a column
-_MYSQL_REFUSALS = (1044, 1045, 1049)  # the account or the database name is wrong
+_MYSQL_REFUSALS = (1044, 1045, 1049, 1698)  # the account or the database name is wrong
 _MYSQL_READ_ONLY = 1792
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
@@ -546,7 +546,7 @@ class ServerDriver:
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
         is_refusal = "FATAL" in text or any(f"(error {code})" in text for code in _MYSQL_REFUSALS)
         return SqlError(
-            f"Could not connect to {address}: {text} Check the server and the URL.",
+            f"Could not connect to {address}: {text.rstrip('.')}. Check the server and the URL.",
             "sql" if is_refusal else "sql-unreachable",
         )
 
