@@ -68,7 +68,7 @@ def test_a_cell_s_canvas_updates_its_job_after_a_restart(lab, page):
     expect(job).to_contain_text("No schedule() call")
     job.get_by_role("button", name="Pause").click()
     expect(job).to_contain_text("paused")
-    job.get_by_role("button", name="Delete").click()
+    job.get_by_role("button", name="Remove").click()
     found += violations(page, "job without a call")
     picture(page, "copies-orphan-light")
     set_theme(page, "Dark")

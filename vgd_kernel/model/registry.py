@@ -22,6 +22,7 @@ from typing import Any
 
 from vgd_kernel.feature import part_names
 from vgd_kernel.model.catalog.community import GuestTypes, Host, RunView
+from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import (
     BUILTIN_PACKAGE,
     BUILTIN_PREFIX,
@@ -428,3 +429,8 @@ def has_role(entry: Mapping[str, Any], role: Role) -> bool:
     """Return whether the type of an entry declares a role."""
     cls = None if entry["type"] in RESERVED else installed().get(entry["type"])
     return cls is not None and role in cls.spec.roles
+
+
+def entry_name(entry: Mapping[str, Any]) -> str:
+    """Return the name of a node in messages, which is its label on the canvas."""
+    return reported_name(entry, installed().get(str(entry["type"])))

@@ -15,10 +15,9 @@ import sys
 import traceback
 from pathlib import PurePath
 
-from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.pins import pins_of, truncation_of, without_pins
-from vgd_kernel.model.registry import has_role
+from vgd_kernel.model.registry import entry_name, has_role
 from vgd_kernel.settings import whole_environment
 
 logger = logging.getLogger(__name__)
@@ -106,7 +105,7 @@ def report_pins(document: FlowDocument) -> None:
         pin = pins_of(entry)
         if pin is None or entry.get("d"):
             continue
-        name = reported_name(entry, installed().get(entry["type"]))
+        name = entry_name(entry)
         if truncation := truncation_of(pin):
             logger.warning(
                 'Node "%s": %s, so it is not sent. Pin the node again.', name, truncation

@@ -14,7 +14,7 @@ from typing import Any
 
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import installed
+from vgd_kernel.model.registry import entry_name, installed
 
 VERSION = metadata.version("visualgriddev")
 """The version of the running code; the installed package may be upgraded later."""
@@ -67,7 +67,7 @@ def misreadings(entries: Iterable[Entry], kernel: Software, server: Software) ->
         local, remote = our_types.get(entry["type"]), their_types.get(entry["type"])
         if local is None or remote is None or entry.get("d") or "package" in local | remote:
             continue  # Node-RED's community nodes have their own checks
-        node = f'node "{entry.get("name") or entry["id"]}" ({entry["type"]})'
+        node = f'node "{entry_name(entry)}" ({entry["type"]})'
         if local.get("qualified") != remote.get("qualified"):
             yield f"it would run {node} as {remote.get('qualified', 'the built-in type')}"
             continue

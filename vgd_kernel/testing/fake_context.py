@@ -51,6 +51,7 @@ class FakeContext(CooperationMixin):
         completed: The messages that were reported as done.
         resources: The worker resources that the node requires.
         steps_before: The workflow steps that lead to the node.
+        label: Its name in messages.
         senders: The ID and name of each node that is wired to it.
         kept: The items from a previous run, which `keep` returns.
         clock: The node's virtual clock; `advance` moves it.
@@ -82,7 +83,7 @@ class FakeContext(CooperationMixin):
         """
         self.id = id
         self.node_type = node_type
-        self.name = name
+        self.name, self.label = name, name or id
         self.flow_id = "tab"
         self.run_id = self.run_name = "run"
         self.only_receiver: Callable[[Message], Any] | None = None

@@ -1,11 +1,22 @@
 /** The run status indicator: whether and where the flow runs, and its problem counts. */
 
 import type { JSX } from 'react';
+import type { Entry } from '../model/entry.js';
 import { causesOf } from '../model/problems.js';
 import { useEditor, useLive } from './context.js';
 
+/** The table steps, which report their time, that have turned yellow in a run that has ended. */
+export function useWarnedNodes(): Entry[] {
+  const { live, store } = useEditor();
+  const verdict = useLive(live, view => view.verdict(), 'state');
+  return store.getSnapshot().entries.filter(({ id }) => {
+    const { fill, durationS } = live.node(id).status ?? {};
+    return verdict?.state === 'finished' && fill === 'yellow' && durationS;
+  });
+}
+
 export function RunState(): JSX.Element | null {
-  const { live, ui, actions, store: flow } = useEditor();
+  const { live, ui, actions } = useEditor();
   const { running, waits, degraded, where, message, problems, edited } = useLive(
     live,
     store => store.state(),
@@ -14,11 +25,7 @@ export function RunState(): JSX.Element | null {
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
   const [failed, ...moreFailed] = useLive(live, store => store.failures(), 'failures').keys();
   const verdict = useLive(live, store => store.verdict(), 'state');
-  // table steps, which report their time, turn yellow when they have warnings
-  const [warned, ...moreWarned] = flow.getSnapshot().entries.filter(({ id }) => {
-    const { fill, durationS } = live.node(id).status ?? {};
-    return verdict?.state === 'finished' && fill === 'yellow' && durationS;
-  });
+  const [warned, ...moreWarned] = useWarnedNodes();
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the Problems panel already lists
   const refused = !degraded && problems.some(problem => message.includes(problem.text));

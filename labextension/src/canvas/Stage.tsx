@@ -6,7 +6,7 @@ import type { JsonObject } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
 import { ConnectionHint } from './ConnectionHint.js';
 import { useEditor, useSnapshot } from './context.js';
-import { wireId, type CanvasNode, type Wire } from './elements.js';
+import { shownEntries, wireId, type CanvasNode, type Wire } from './elements.js';
 import type { Graph } from './graph.js';
 import { filterOfClick } from './debug/filter.js';
 import { dropFiles, useFileBrowserDrop } from './files/useFileDrop.js';
@@ -49,7 +49,10 @@ export function Stage({
   const { store, live, ui, actions, host, scope } = useEditor();
   const [isActive, setActive] = useState(false);
   const pressed = useRef<string | undefined>(undefined);
-  const locked = useSnapshot(store).byId.get(ui.tab)?.['locked'] === true;
+  const { byId, entries } = useSnapshot(store);
+  const locked = byId.get(ui.tab)?.['locked'] === true;
+  // the graph has a tab's nodes one render later than the store
+  const isEmpty = graph.nodes.length === 0 && shownEntries(entries, ui.tab).length === 0;
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useRef<HTMLDivElement>(null);
   useAutoFit(stage, graph, ui.tab);
@@ -203,7 +206,7 @@ export function Stage({
       <StrokeLine stroke={stroke} />
       <ConnectionHint />
       <FreshnessNote />
-      {graph.nodes.length === 0 ? <Empty>{starters}</Empty> : null}
+      {isEmpty ? <Empty>{starters}</Empty> : null}
     </div>
   );
 }

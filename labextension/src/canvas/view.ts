@@ -12,7 +12,7 @@ import { boxOf, type Box } from '../model/groups.js';
 import type { NodeType } from '../model/palette.js';
 import { downTo, NO_FOOTER, PREVIEW, withFooter } from '../model/previewSpace.js';
 import { nodeWidth } from './size.js';
-import { beside, endOfRow, isAfter } from '../model/rowPlacement.js';
+import { beside, endOfRow, isAfter, wrapped } from '../model/rowPlacement.js';
 import { shownEntries, sizing, type CanvasNode, type Wire } from './elements.js';
 import { prefersReducedMotion } from './animation.js';
 import { placePreviews } from './stage/previews.js';
@@ -27,6 +27,9 @@ const MAX_ZOOM = { all: 1, some: 1.5 };
 
 /** The smallest zoom at which the status of a node can be read. */
 const READABLE = 0.8;
+
+/** The smallest zoom at which a flow that the user is extending is still shown whole. */
+const LEGIBLE = 0.6;
 
 /** Room around a node, for its button and the beginning of its wires. */
 const BESIDE = 40;
@@ -148,7 +151,9 @@ export class View {
       ...(neighbor ? this.footerOf(neighbor.data.entry) : NO_FOOTER),
       height: 0
     });
-    return beside(before ? anchor : room, before ? -1 : 1, own, others, at);
+    const next = beside(before ? anchor : room, before ? -1 : 1, own, others, at);
+    const width = this.stage.getState().width / READABLE - 2 * BESIDE;
+    return (from && !at && wrapped(own, next, [...others, room], width)) || next;
   };
 
   /** Pans as far as needed to show a new node. */
@@ -297,7 +302,9 @@ export class View {
     };
     x += shift(spanOf(middle.x, 0, x, zoom), width);
     y += shift(spanOf(middle.y, 0, y, zoom), height);
-    const view = this.withWork({ x, y, zoom }, chosen);
+    const whole = this.hasAdded && !this.now().ui.editing ? this.around() : undefined;
+    const zoomsOut = whole && whole.zoom < zoom && whole.zoom >= LEGIBLE;
+    const view = zoomsOut ? whole : this.withWork({ x, y, zoom }, chosen);
     this.saved.set(this.tab, { view, until: 0, find: null, chosen });
     this.glide(view, 0);
   }

@@ -30,6 +30,9 @@ const RADIUS = 12;
 /** How far a detour may lead beyond the ends of its wire. */
 const REACH = 300;
 
+/** A wire that runs back farther goes between the rows, since its curve would cut across them. */
+export const MAX_BACKWARD = 300;
+
 /** The distance between the points at which a curve is tested. */
 const SAMPLE = 8;
 
@@ -70,7 +73,10 @@ export function detour(ends: Ends, curvature: number, all: readonly Obstacle[]):
   const { from, to } = ends;
   const count = Math.ceil((Math.abs(to.x - from.x) + Math.abs(to.y - from.y)) / SAMPLE);
   const curve = Array.from({ length: count }, (_, step) => onCurve(ends, curvature, step / count));
-  let hit = all.filter(({ box, isEnd }) => !isEnd && curve.some(point => within(point, box)));
+  const turnsBack = from.x - to.x > MAX_BACKWARD;
+  let hit = all.filter(({ box, isEnd }) =>
+    isEnd ? turnsBack : curve.some(point => within(point, box))
+  );
   const avoided: Box[] = [];
   // The search knows only the boxes that an earlier attempt hit, which keeps its grid small.
   while (hit.length > 0) {

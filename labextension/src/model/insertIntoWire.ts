@@ -1,6 +1,7 @@
 /** Makes room for nodes: those that go into a wire, and those that would cover others. */
 
 import { spliceWire } from './commands.js';
+import { MAX_BACKWARD } from './detour.js';
 import type { Point } from './geometry.js';
 import { isPlaced, tabOf, type Entry, type WireEnds } from './entry.js';
 import type { FlowWriter } from './flow.js';
@@ -27,14 +28,27 @@ export function insertIntoWire(
   const [source, target] = [writer.get(wire.source), writer.get(wire.target)];
   if (!source || !target) return;
   const [before, after] = [boxOf(source, sizeOf), boxOf(target, sizeOf)];
-  if (after.x < before.x + before.w) return; // the wire runs backward
-  const row = connected(targets, wiresOn(writer.entries(), tabOf(target)), 'down');
-  push(writer, wire.source, id, [], sizeOf);
+  const isBackward = after.x < before.x + before.w;
+  const isAtSource = writer.get(id)?.['x'] === source['x'];
+  if (!isBackward || isAtSource) push(writer, wire.source, id, [], sizeOf);
+  if (isBackward) return;
+  const row = rowFrom(writer, targets);
   push(writer, id, wire.target, row, sizeOf);
   for (const other of others) {
-    const branch = connected([other], wiresOn(writer.entries(), tabOf(target)), 'down');
-    push(writer, id, other, branch, sizeOf, () => true);
+    push(writer, id, other, rowFrom(writer, [other]), sizeOf, () => true);
   }
+}
+
+/** Some nodes and those that follow them, up to a wire that runs back to start a new row. */
+function rowFrom(writer: FlowWriter, ids: readonly string[]): Iterable<string> {
+  const x = (id: string): number => Number(writer.get(id)?.['x']);
+  const first = writer.get(ids[0] ?? '');
+  const wires = first ? wiresOn(writer.entries(), tabOf(first)) : [];
+  return connected(
+    ids,
+    wires.filter(({ source, target }) => !(x(target) < x(source) - MAX_BACKWARD)),
+    'down'
+  );
 }
 
 /** Moves a new or widened node, and the rest of its row, until it covers no other node. */
@@ -46,7 +60,7 @@ export function keepClear(writer: FlowWriter, id: string, sizeOf: SizeOf): void 
   const into = wires.filter(({ target }) => target === id);
   for (const { source, target } of [...into, ...wires.filter(wire => wire.source === id)]) {
     if (x(source) >= x(target)) continue;
-    push(writer, source, target, connected([target], wires, 'down'), sizeOf);
+    push(writer, source, target, rowFrom(writer, [target]), sizeOf);
   }
   const others = writer.entries().filter(entry => entry.id !== id);
   const [moved] = clearOf([writer.get(id) ?? node], others, sizeOf);

@@ -112,3 +112,9 @@ export function pathsTo(entries: readonly Entry[], node: Entry, depth = 0): Entr
 }
 
 export const runningId = (path: readonly Entry[]): string => path.map(({ id }) => id).join('-');
+
+/** The warnings that a node added; those of upstream nodes travel along in the message. */
+export function ownWarnings(message: DataMessage | undefined, { inputs }: NodeData): string[] {
+  const received = inputs.flatMap(port => port.messages).flatMap(each => each.warnings ?? []);
+  return message?.warnings?.filter(text => !received.includes(text)) ?? [];
+}

@@ -1,6 +1,8 @@
 /** Replaces IDs with node names in diffs. Mirrors `vgd_kernel/model/revisions/difference.py`. */
 
 import { isObject, isTab, textOf, type Entry, type Json } from './entry.js';
+import { nodeLabel } from './labels.js';
+import type { Palette } from './palette.js';
 
 /** Part of every id that an editor makes up. */
 const GENERATED = /[0-9a-f]{8}|[0-9a-f]{5}\.[0-9a-f]{3}/;
@@ -10,11 +12,16 @@ const ID_FIELDS = new Set('wires z g links scope nodes tools in out status'.spli
 export type Naming = (field: string, value: Json | undefined) => Json | undefined;
 
 /** Returns a function that replaces the ids in a field's value by the names of their entries. */
-export function namingOf(entries: readonly Entry[]): Naming {
+export function namingOf(entries: readonly Entry[], palette?: Palette): Naming {
   const byId = new Map(entries.map(entry => [entry.id, entry]));
+  const labelOf = (entry: Entry): string => {
+    const type = 'wires' in entry ? palette?.get(entry.type) : undefined;
+    return type ? nodeLabel(entry, type) : '';
+  };
   const nameOf = (entry: Entry): string =>
     textOf(entry['name']) ||
     textOf(entry['label']) ||
+    labelOf(entry) ||
     (GENERATED.test(entry.id) ? entry.type : entry.id);
   const counts = new Map<string, number>();
   for (const name of [...byId.values()].map(nameOf)) counts.set(name, (counts.get(name) ?? 0) + 1);

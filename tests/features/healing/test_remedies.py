@@ -76,6 +76,7 @@ async def test_a_message_that_fails_among_good_ones_is_set_aside_mended_and_sent
     quarantine = plant.healing.quarantine
     first, second = await quarantine.messages("plant")
     assert (first["node_name"], first["msg"]["payload"], first["is_whole"]) == ("parse", 0, True)
+    assert first["node_label"] == "parse"
     assert first["reason"].startswith("ZeroDivisionError")
     with pytest.raises(FlowError, match="Cannot read the message"):
         await quarantine.send("plant", first["id"], {"payload": {"$python": "bytes"}})

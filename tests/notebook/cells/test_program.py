@@ -506,7 +506,7 @@ def test_undo_and_redo_restore_the_flow_of_a_known_text(rides):
 def test_a_new_node_does_not_take_an_existing_id(notebook):
     book = notebook(f"{HEAD}flow.read_table().filter_rows()")
     book.draw(lambda c: c.splice(c.add("filter rows", "new"), "read-table", "filter-rows"))
-    assert body(book) == 'flow.read_table().filter_rows(name="filter rows 2").filter_rows()'
+    assert body(book) == 'flow.read_table().filter_rows(id="filter-rows-2").filter_rows()'
     assert book.program.fresh_ids()[book.canvas().id("new")] == "filter-rows-2"
     assert Flow.load(book.flow.save()).entry("read-table")["wires"] == [["filter-rows-2"]]
     saved = Flow.load("x.flow.json").canonical()

@@ -448,6 +448,22 @@ async def test_a_long_stream_is_sampled_and_keeps_its_failed_message(run, monkey
     assert len(stored.nodes["check"]["input"]["messages"]) == 20
 
 
+async def test_a_large_report_is_shown_from_the_files_of_its_run(run):
+    make = (
+        "text = '<!doctype html>' + 'x' * 2_000_000\n"
+        "return {'payload': text, 'filename': 'elsewhere/a.html'}"
+    )
+    stored = await run(flow(node("go", "inject", "make"), code("make", make)))
+
+    def shown():
+        return stored.node_data("make").outputs[0].messages[-1]
+
+    (run.last / "a.html").write_text("<!doctype html>another page")
+    assert shown().omitted
+    (run.last / "a.html").write_text(page := "<!doctype html>" + "x" * 2_000_000)
+    assert (shown().omitted, shown().msg["payload"] == page) == ("", True)
+
+
 async def test_no_secret_is_stored_and_a_message_that_had_one_is_not_retried(run):
     conceal("swordfish-of-history")
     make = (

@@ -98,6 +98,20 @@ def test_a_list_of_rows_keeps_integers_and_tells_absent_from_none():
     ]  # fmt: skip
 
 
+@pytest.mark.parametrize(
+    "ordered",
+    [
+        ["899.73", "98.79", "-5", "433.O1"],
+        ["£1,050.52", "£59.56", "£9.00", "£4O.10"],
+        ["1.050,52 €", "59,56 €", "9,00 €", "offen"],
+        ["pear", "apple", "9", "10"],
+    ],
+)
+def test_numbers_that_a_bad_cell_kept_text_are_sorted_as_numbers(ordered):
+    panel = Panel(pd.DataFrame({"cost": [ordered[at] for at in (3, 1, 0, 2)]}))
+    assert panel.column(sort=0, descending=True) == ordered
+
+
 def test_a_million_rows_are_sorted_searched_and_summarized_a_window_at_a_time():
     panel = Panel(pd.DataFrame({"n": np.arange(1_000_000), "tag": ["a"] * 999_999 + ["Odd"]}))
     last = panel.ask("rows", start=999_999, count=100)

@@ -8,6 +8,7 @@ import type { Entry } from '../../../labextension/src/model/entry.js';
 import { boxOf } from '../../../labextension/src/model/groups.js';
 import { arrange } from '../../../labextension/src/model/layout.js';
 import { isClear, NO_FOOTER, PREVIEW } from '../../../labextension/src/model/previewSpace.js';
+import { wrapped } from '../../../labextension/src/model/rowPlacement.js';
 
 const sizeOf = () => ({ width: 100, height: 40 });
 
@@ -97,4 +98,25 @@ it('routes the wires of the overview around the nodes between their ends', () =>
     wirePaths(nodes as CanvasNode[], [{ id: 'wire', source: '400', target: '800' }])[0]?.path;
   expect(pathIn(row(400, 800))).toMatch(/^M450 0(L\d+ 0)+$/);
   expect(pathIn(row(400, 600, 800))).toMatch(/^M450,0.*Q\d+,-36/);
+});
+
+describe('a long row', () => {
+  const row = [0, 200, 400, 600].map(x => ({ x, y: 80, w: 160, h: 40 }));
+  const own = { x: -80, y: -20, w: 160, h: 40 };
+
+  it('continues below its start where the view has no room', () => {
+    expect(wrapped(own, { x: 880, y: 100 }, row, 900)).toEqual({ x: 80, y: 200 });
+    expect(wrapped(own, { x: 880, y: 100 }, row, 1000)).toBeUndefined();
+    expect(wrapped(own, { x: 480, y: 100 }, row.slice(0, 2), 300)).toBeUndefined();
+  });
+
+  it('is joined to the next by a wire between the rows', () => {
+    const ends = [
+      { x: 600, y: 80 },
+      { x: 0, y: 180 }
+    ].map(at => ({ box: { ...own, ...at }, isEnd: true }));
+    const route = detour({ from: { x: 760, y: 100 }, to: { x: 0, y: 200 } }, 0.35, ends);
+    expect(route?.middle.y).toBeGreaterThan(120);
+    expect(route?.middle.y).toBeLessThan(180);
+  });
 });

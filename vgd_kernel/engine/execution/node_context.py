@@ -206,6 +206,10 @@ class NodeContext(CooperationMixin):
         self.on_close(lambda: self._world.reports.on_error.remove(hear))
 
     @property
+    def label(self) -> str:
+        return self._node.display_name
+
+    @property
     def senders(self) -> list[tuple[str, str]]:
         """Return id and name of the sender of each wire into this node."""
         return senders(self._world.plan.nodes, self.id)

@@ -351,7 +351,8 @@ class Custody:
 
     def give_up(self, node: str, msg: Message, why: str) -> None:
         """Make a message a dead letter; ``why`` completes "because"."""
-        text = f'Node "{node}" could not process the message because {why}.'
+        name = self._nodes[node].display_name if node in self._nodes else node
+        text = f'Node "{name}" could not process the message because {why}.'
         self._reports.notify_error(node, node, MessageError(text), msg)
         self._reports.log(self._nodes.get(node), "error", text, msg)
 

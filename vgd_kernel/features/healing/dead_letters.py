@@ -17,6 +17,7 @@ from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.runtime.buffering import group_in, loss_in, message_in
 from vgd_kernel.services.dead_letters import completed, dead_letter
 
@@ -174,10 +175,12 @@ class DeadLetterQueues:
         revision = self._deployments.describe(flow)["revision"]
         entries = (await self._deployments.revision(flow, revision)).flow
         names = {entry["id"]: str(entry.get("name") or "") for entry in entries}
+        labels = {entry["id"]: entry_name(entry) for entry in entries}
         shown = ("id", "flow", "time", "reason", "msg", "is_whole")
         return [
             {key: row[key] for key in shown}
             | {"node": row["author"], "node_name": names.get(row["author"]) or row["author"]}
+            | {"node_label": labels.get(row["author"], row["author"])}
             for row in await asyncio.to_thread(self._tables.messages, flow)
         ]
 

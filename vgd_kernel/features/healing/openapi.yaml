@@ -246,6 +246,7 @@ components:
         flow: {type: string}
         node: {type: string}
         node_name: {type: string}
+        node_label: {type: string, description: The label on the canvas.}
         time: {type: number}
         reason: {type: string}
         msg: {type: object, description: The message without secrets. Non-JSON values are objects with the key `$python`.}

@@ -12,6 +12,7 @@ from typing import Any, Literal
 from vgd_kernel.model.document.canonical import canonical_entry, canonical_number
 from vgd_kernel.model.document.node_names import display_name, is_generated_id
 from vgd_kernel.model.flow import Entry as Entry
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.revisions.lines import Line, line_difference
 
 MISSING: Any = type("Missing", (), {"__repr__": lambda _: "missing"})()
@@ -33,8 +34,7 @@ class EntryNames:
     @cached_property
     def _names(self) -> dict[str, str]:
         names = {
-            id: display_name(str(id), _own_name(entry), str(entry["type"]))
-            for id, entry in self._entries.items()
+            id: _own_name(entry) or _generated_name(entry) for id, entry in self._entries.items()
         }
         counts = Counter(names.values())
         return {
@@ -59,6 +59,12 @@ class EntryNames:
             return value
         is_config = "x" not in entry and "wires" not in entry and entry["type"] != "tab"
         return self.of(id) if field in _ID_FIELDS or is_config or is_generated_id(id) else value
+
+
+def _generated_name(entry: Mapping[str, Any]) -> str:
+    if "wires" in entry and not entry["type"].startswith("subflow:"):
+        return entry_name(entry)
+    return display_name(str(entry["id"]), "", str(entry["type"]))
 
 
 def _own_name(entry: Mapping[str, Any]) -> str:

@@ -83,6 +83,10 @@ class PlatformContext(Context, Protocol):
         """Register a callback for ``(node ID, message)`` of the run's errors, caught or not."""
 
     @property
+    def label(self) -> str:
+        """The node's name in messages, which is its label on the canvas."""
+
+    @property
     def senders(self) -> Sequence[tuple[str, str]]:
         """Id and name of the sender of each wire into this node, in the order of its inputs."""
 

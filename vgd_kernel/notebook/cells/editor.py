@@ -258,7 +258,7 @@ class Editor:
                 replay.steps.index(replay.makers[other]) < replay.steps.index(maker)
             )
             if is_taken and (id in self._stable_ids or other not in self.original.fresh):
-                yield self._set_argument(replay, other, *self._unique(replay, other))
+                yield self._set_argument(replay, other, "id", self._unique_id(replay, other))
                 return  # that may be enough for the others
             if id in self._stable_ids:
                 yield self._set_argument(replay, id, "id", old)
@@ -279,18 +279,13 @@ class Editor:
             fresh = replay.fresh[id] if id in self._stable_ids else own
             self.edit(step.statement, [self._set_argument(replay, id, "id", fresh)[1]])
 
-    def _unique(self, replay: Replay, id: str) -> tuple[str, str]:
-        """Return the argument that gives a node an ID of its own: a name, unless it has one."""
+    def _unique_id(self, replay: Replay, id: str) -> str:
+        """Return an ID that no other node has. A name would do too, but would hide the label."""
         entry, taken = replay.entries[id], self.original.live.keys() - {self.original.fresh.get(id)}
         taken |= {
             fresh for other, fresh in replay.fresh.items() if other not in self.original.fresh
         }
-        if entry.get("name") or id not in self.target:
-            return "id", free_id(entry.get("name") or entry["type"], taken.__contains__)
-        names = (f"{entry['type']} {number}" for number in count(2))
-        name = next(each for each in names if free_id(each, lambda _: False) not in taken)
-        self.target = self.target | {id: self.target[id] | {"name": name}}
-        return "name", name
+        return free_id(entry.get("name") or entry["type"], taken.__contains__)
 
     def _set_argument(self, replay: Replay, id: str, name: str, value: str) -> tuple[str, Edit]:
         step = replay.makers[id]

@@ -18,12 +18,11 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
-from vgd_kernel.model import installed
 from vgd_kernel.model.builder.defaults import free_id
 from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import Change, FlowDocument, document_lock
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.notebook.cells.cell_names import names_in, nodes_in
 from vgd_kernel.notebook.cells.comparison import PLACES
 from vgd_kernel.notebook.cells.recorder import UNKNOWN
@@ -622,7 +621,7 @@ def _fields(entry: Mapping[str, Any], ignored: Iterable[str]) -> dict[str, Any]:
 
 def _name(entries: Entries, id: str) -> str:
     entry = entries.get(id)
-    return reported_name(entry, installed().get(entry["type"])) if entry else id
+    return entry_name(entry) if entry else id
 
 
 def _request(step: _Step, reason: str) -> str:

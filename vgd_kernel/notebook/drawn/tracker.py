@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, same
 from vgd_kernel.model.revisions.three_way import Conflict
 from vgd_kernel.model.revisions.wires import wires_in
@@ -164,7 +165,7 @@ class EditTracker:
 
     def _question(self, conflict: Conflict, others: int) -> str:
         entry = next(e for e in (self.code, self.flow) if conflict.id in e).entry(conflict.id)
-        name = entry.get("name") or entry.get("label") or conflict.id
+        name = entry_name(entry)
         if dispute := self._disputes.get((conflict.id, conflict.field)):
             names = EntryNames(self.flow.by_id())
             source, target = (names.of(id).removeprefix(_OLD) for id in dispute.wire[::2])

@@ -305,7 +305,7 @@ def _message_json(place: str, message: RetainedMessage) -> dict[str, Any]:
         "preview": shown,
         "omitted": message.omitted,
         "is_shared": message.is_shared,
-        "is_page": _is_page(msg) and not message.omitted,
+        "is_page": is_page(msg) and not message.omitted,
         "warnings": _warnings(msg) if kind != "message" else [],
     }
 
@@ -317,7 +317,7 @@ def _warnings(msg: Message) -> list[str]:
     return [redact(text)[:1000] for text in last if isinstance(text, str)]
 
 
-def _is_page(msg: Message) -> bool:
+def is_page(msg: Message) -> bool:
     """Return whether the payload is the content of an HTML file, as *report* sends it."""
     payload, name = msg.get("payload"), msg.get("filename")
     is_html = isinstance(payload, str) and payload[:14].lower() == "<!doctype html"

@@ -343,6 +343,8 @@ class _Column:
         import numpy as np
 
         present = self._present()
+        if self._kind == "text" and 2 * _parsed(present.head(50)).count() > len(present.head(50)):
+            present = _parsed(present).dropna()  # bad cells have kept a column of numbers text
         try:
             ordered = present.sort_values(ascending=not descending, kind="stable").index.to_numpy()
         except (TypeError, ValueError, NotImplementedError):  # values that do not compare
@@ -381,6 +383,16 @@ class _Column:
         if self._kind == "number" and len(present):
             result |= _distribution(present)
         return result
+
+
+def _parsed(values: pd.Series[Any]) -> pd.Series[Any]:
+    """Return the numbers in texts such as ``4.10``, ``£1,204.10`` or ``4,10 €``; else NaN."""
+    import pandas as pd
+
+    texts = values.astype(str).str.replace(r"[$£€%\s]", "", regex=True)
+    if texts.str.contains(r",\d\d?$").sum() > texts.str.contains(r"\.\d\d?$").sum():
+        texts = texts.str.replace(".", "").str.replace(",", ".")
+    return pd.to_numeric(texts.str.replace(",", ""), errors="coerce")
 
 
 def _distribution(present: pd.Series[Any]) -> dict[str, Any]:

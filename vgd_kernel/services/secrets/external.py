@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import read_secret
@@ -61,7 +62,7 @@ class ExternalSecrets:
             try:
                 return self._fetch(reference[1], reference[2].strip(), documents)
             except PlatformError as error:
-                node = entry.get("name") or entry["id"]
+                node = entry_name(entry)
                 raise PlatformError(
                     f'Cannot resolve the secret {value.strip()} of "{node}": {error}'
                 ) from None

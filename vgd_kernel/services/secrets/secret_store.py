@@ -24,7 +24,7 @@ from typing import Any, TypeVar
 from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError, Problem
 from vgd_kernel.model.flow import Entry, parse_entries
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, entry_name
 from vgd_kernel.model.security.literal_secrets import (
     SHORTEST,
     reference_to,
@@ -439,6 +439,7 @@ def _problem(entry: Mapping[str, Any], secrets: str, action: str) -> Problem:
         action=f"Flow files and notebooks do not contain secrets. {action}",
         code="secret",
         name=str(entry.get("name") or ""),
+        label=entry_name(entry) if "wires" in entry else "",
     )
 
 

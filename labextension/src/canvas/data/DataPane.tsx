@@ -7,6 +7,7 @@ import {
   gapText,
   grouped,
   newestOf,
+  ownWarnings,
   pathsTo,
   runningId,
   type DataMessage,
@@ -65,7 +66,7 @@ export function DataPane({ node, entry, data, side, isTitled }: PaneProps): JSX.
   const notes = [
     port && gapText(port),
     kind !== 'message' && message && noteOf(message),
-    side === 'out' && ownWarnings(message, data).join(' ')
+    ...(side === 'out' ? ownWarnings(message, data) : [])
   ];
   return (
     <div className="vgd-data-pane" data-testid={`data-pane-${side}`}>
@@ -212,12 +213,6 @@ export function Errors({ node, data }: Pick<PaneProps, 'node' | 'data'>): JSX.El
       </div>
     </div>
   );
-}
-
-/** The warnings that a node added; those of upstream nodes travel along in the message. */
-function ownWarnings(message: DataMessage | undefined, { inputs }: NodeData): string[] {
-  const received = inputs.flatMap(port => port.messages).flatMap(each => each.warnings ?? []);
-  return message?.warnings?.filter(text => !received.includes(text)) ?? [];
 }
 
 function noteOf(message: DataMessage): string {

@@ -80,7 +80,7 @@ function Item({ conflict, sides }: { conflict: Conflict; sides: Sides }): JSX.El
   const entry = byId.get(conflict.id);
   const name = entry ? nodeLabel(entry, palette.get(entry.type)) : conflict.id;
   const key = `${conflict.id}-${conflict.field || 'node'}`;
-  const naming = namingOf(entries);
+  const naming = namingOf(entries, useEditor().palette);
   const {
     path,
     one: ours,

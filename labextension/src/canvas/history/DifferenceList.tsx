@@ -24,7 +24,8 @@ export const SIGNS: Readonly<Record<DifferenceKind, string>> = {
 const MAX_LENGTH = 160;
 
 export function DifferenceList({ before, after, differences }: Compared): JSX.Element {
-  const naming = useMemo(() => namingOf([...before, ...after]), [before, after]);
+  const { palette } = useEditor();
+  const naming = useMemo(() => namingOf([...before, ...after], palette), [before, after, palette]);
   if (differences.length === 0) {
     return (
       <p className="vgd-quiet" data-testid="no-differences">

@@ -4,9 +4,12 @@ import { useMemo, type JSX } from 'react';
 import { isConfig, configLabel } from '../../model/configs.js';
 import { labelOf, tabOf, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
+import { ownWarnings } from '../../model/nodeData.js';
 import { causesOf, type Cause } from '../../model/problems.js';
 import { useEditor, useLive, useSnapshot } from '../context.js';
+import { useNodeData } from '../data/useNodeData.js';
 import { Icon } from '../icons.js';
+import { useWarnedNodes } from '../RunState.js';
 
 export function ProblemsPanel(): JSX.Element {
   const { live } = useEditor();
@@ -14,16 +17,13 @@ export function ProblemsPanel(): JSX.Element {
   const causes = useMemo(() => causesOf(problems), [problems]);
   const errors = causes.filter(({ severity }) => severity === 'error');
   const warnings = causes.filter(({ severity }) => severity !== 'error');
+  const warned = useWarnedNodes();
   return (
     <div className="vgd-panel-body" data-testid="problems-panel">
-      {errors.length > 0 ? (
-        <List causes={errors} label="Problems" />
-      ) : (
-        <p className="vgd-quiet">
-          No problems found in the settings and wires, which are checked when the flow runs.
-          Warnings about data are in the data panel.
-        </p>
-      )}
+      {errors.length > 0 ? <List causes={errors} label="Problems" /> : null}
+      {causes.length + warned.length === 0 ? (
+        <p className="vgd-quiet">No problems found. The flow is checked when it runs.</p>
+      ) : null}
       {warnings.length > 0 ? (
         <>
           <h3 className="vgd-causes-head">
@@ -32,7 +32,26 @@ export function ProblemsPanel(): JSX.Element {
           <List causes={warnings} label="Warnings" />
         </>
       ) : null}
+      {warned.length > 0 ? <h3 className="vgd-causes-head">Warnings about the data</h3> : null}
+      {warned.map(({ id }) => (
+        <DataWarnings key={id} node={id} />
+      ))}
     </div>
+  );
+}
+
+function DataWarnings({ node }: { readonly node: string }): JSX.Element {
+  const { live } = useEditor();
+  const { data } = useNodeData(node);
+  const own = data ? ownWarnings(data.outputs[0]?.messages.at(-1), data) : [];
+  const texts = own.length > 0 ? own : [live.node(node).status?.text ?? ''];
+  const places = [{ node, field: '' }];
+  return (
+    <ul className="vgd-causes" aria-label="Warnings about the data" data-verbatim="">
+      {texts.map(text => (
+        <Row key={text} cause={{ severity: 'warning', text, places }} />
+      ))}
+    </ul>
   );
 }
 

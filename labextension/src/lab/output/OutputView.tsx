@@ -3,6 +3,7 @@
 import { useCallback, useMemo, useRef, type JSX } from 'react';
 import { FlowEditor, type CanvasBox } from '../../canvas/FlowEditor.js';
 import type { UiState } from '../../canvas/ui.js';
+import { isPlaced } from '../../model/entry.js';
 import type { Palette } from '../../model/palette.js';
 import { numberTrait } from '../../widget/model.js';
 import type { Link } from './link.js';
@@ -11,6 +12,9 @@ import type { ReadOnlyFlow } from '../../canvas/readOnlyFlow.js';
 
 /** A canvas narrower than this starts with its palette closed. */
 const NARROW_PX = 620;
+
+/** So does one that has less than this share of its flow's width. */
+const MIN_SHARE = 0.75;
 
 /** The view state of each flow, which survives a rerun of its cell. */
 const views = new Map<string, Partial<UiState>>();
@@ -41,7 +45,7 @@ export function OutputView(props: OutputViewProps): JSX.Element {
   const height = flow ? numberTrait(flow.model, 'height', saved.height) : saved.height;
   if (!flow && props.isWaiting && props.isQuiet) {
     return (
-      <div className="vgd-output-frame vgd-cell-box" style={{ height }}>
+      <div className="vgd-output-frame vgd-cell-box" style={{ height }} ref={box}>
         <div className="vgd-editor" data-theme={dark ? 'dark' : 'light'} />
       </div>
     );
@@ -84,6 +88,13 @@ function LiveCanvas({ flow: { session }, dark, box, name }: LiveCanvasProps): JS
   const host = useMemo(() => session.host(), [session]);
   const onView = useCallback((view: Partial<UiState>) => void views.set(name, view), [name]);
   const width = box.current?.getBoundingClientRect().width ?? 0; // 0: not yet in the page
+  const xs = session.doc
+    .getSnapshot()
+    .entries.filter(isPlaced)
+    .map(entry => Number(entry['x']));
+  const span =
+    xs.reduce((a, b) => Math.max(a, b), 0) - xs.reduce((a, b) => Math.min(a, b), Infinity);
+  const isNarrow = width > 0 && width < Math.max(NARROW_PX, span * MIN_SHARE);
   return (
     <FlowEditor
       store={session.doc}
@@ -91,7 +102,7 @@ function LiveCanvas({ flow: { session }, dark, box, name }: LiveCanvasProps): JS
       palette={session.palette}
       host={host}
       dark={dark}
-      initial={{ paletteOpen: !(width > 0 && width < NARROW_PX), ...views.get(name) }}
+      initial={{ paletteOpen: !isNarrow, ...views.get(name) }}
       onView={onView}
       onCommands={commands => {
         if (box.current) box.current.vgdCommands = commands;

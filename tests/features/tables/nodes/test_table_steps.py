@@ -338,12 +338,7 @@ def test_a_column_that_is_gone_is_named_with_the_nearest(type, fields, field):
 def test_a_text_among_numbers_is_named_by_the_row_that_it_was_read_in(type, fields, field):
     table = SALES.assign(qty=["4", "1", "n/a", " ", "10"]).iloc[1:]
     frame, warnings = step(type, **fields).apply(table)
-    assert warnings == [
-        (
-            'Column "qty" has 1 value that cannot be parsed as a number: "n/a" in row 3. '
-            "It is treated as missing."
-        )
-    ]
+    assert warnings == [('Column "qty": "n/a" in row 3 is not a number; it counts as empty.')]
     assert len(frame)
 
 

@@ -32,9 +32,7 @@ def left_out(copy: Copy) -> dict[str, str]:
         if fault.kind in ("left-out", "not-started")
     }
     return failed | {
-        str(
-            problem["node"]
-        ): f'node "{problem.get("name") or problem["node"]}" is not running: {problem["seen"]}'
+        str(problem["node"]): f"a node is not running: {problem['text']}"
         for problem in copy.problems
         if problem["severity"] == "error"
     }

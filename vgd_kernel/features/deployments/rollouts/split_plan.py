@@ -17,7 +17,7 @@ from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.wiring import is_node, wires_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.registry import Registry, entry_name, has_type
 
 _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""
@@ -166,4 +166,4 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
 
 def mention(entry: Entry) -> str:
     """Return a node's description for use in a message."""
-    return f'the {entry["type"]} node "{entry.get("name") or entry["id"]}"'
+    return f'the {entry["type"]} node "{entry_name(entry)}"'

@@ -161,8 +161,8 @@ async def prepare(
         *([f"{outcome.text} Deploy a working revision."] if outcome.has_failed else ()),
         *(f"The flow uses the value {key}, which is not set in {stage}. Pass it with the promotion."
           for key in sorted(needed) if key in text),
-        *(f'The node "{problem.name or problem.node}" has {problem.seen}. Set it with '
-          f"`vgd secret set {problem.node}@{target} NAME`."
+        *(f'The node "{problem.label or problem.name or problem.node}" has {problem.seen}. '
+          f"Set it with `vgd secret set {problem.node}@{target} NAME`."
           for problem in await asyncio.to_thread(secrets.missing, flow)),
     ]  # fmt: skip
     placement = placement or (present.placement if present else Placement())

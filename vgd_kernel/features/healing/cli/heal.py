@@ -130,7 +130,7 @@ def _manage_messages(client: Client, arguments: argparse.Namespace) -> None:
             {
                 "id": row["id"],
                 "time": local_time(row["time"]),
-                "node": row["node_name"],
+                "node": row.get("node_label") or row["node_name"],
                 "payload": json.dumps(row["msg"].get("payload"), ensure_ascii=False)[:40],
                 "reason": row["reason"][:200],
             }

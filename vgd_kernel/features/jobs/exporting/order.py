@@ -10,6 +10,7 @@ from typing import Any
 from vgd_kernel.features.jobs.exporting.workflow import ExportError
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.wiring import is_structural, links_of, wires_of
+from vgd_kernel.model.registry import entry_name
 
 Node = Mapping[str, Any]
 
@@ -33,7 +34,7 @@ class Order:
 
 def describe(node: Node) -> str:
     """Return a node's type and name, for messages."""
-    return f'the {node["type"]} node "{node.get("name") or node.get("label") or node["id"]}"'
+    return f'the {node["type"]} node "{entry_name(node)}"'
 
 
 def read_order(document: FlowDocument) -> Order:

@@ -7,10 +7,13 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from pydantic import TypeAdapter
+
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.features.jobs.model import trigger_text
+from vgd_kernel.features.jobs.model import Trigger
 from vgd_kernel.features.jobs.notebook.generated_files import runs_file, scheduled_file
 from vgd_kernel.features.jobs.notebook.schedule_calls import orphaned_jobs
+from vgd_kernel.features.jobs.preview import in_words
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.notebook.copies import Copy
@@ -30,10 +33,11 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
     for job in server.jobs():
         if file := next((each for each in files if runs_file(job, each, server, "")), None):
             entries = portable(flow._with_fresh_ids(), flow.registry, warns=False)
-            about = "paused" if job["paused"] else trigger_text(job["trigger"])
+            trigger: Trigger = TypeAdapter(Trigger).validate_python(job["trigger"])
+            about = "paused" if job["paused"] else in_words(trigger)
             current, update = flow._take_out(entries, file), partial(_update, flow, job)
             switch = ("Resume", server.resume_job) if job["paused"] else ("Pause", server.pause_job)
-            actions = (switch, ("Delete", server.remove_job))
+            actions = (switch, ("Remove", server.remove_job))
             yield Copy(
                 "job", job["id"], job["name"], about, _read(flow, file), current, update,
                 is_orphaned=job["id"] in orphans,

@@ -5,6 +5,8 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Callable, Iterator, Mapping
+from contextlib import suppress
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -20,14 +22,17 @@ from vgd_kernel.services.inspection.node_data import (
     NodeError,
     PortData,
     RetainedMessage,
+    is_page,
     with_subflow_outputs,
 )
+from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.system.files import without_links
 
 Json = dict[str, Any]
 
 INDEX, REACHED, VALUE_SUFFIX = "index.json", "reached.txt", ".json.gz"
 
+_MAX_PAGE_BYTES = 50_000_000
 _VALUE_NAME = re.compile(r"[0-9a-f]{24}")
 _PRIVATE = (
     "input", "outputs", "failed", "display", "files", "flow_run", "handled", "uncaught",
@@ -50,6 +55,7 @@ class StoredRun:
         self.index = index
         self.nodes: dict[str, Json] = index["nodes"]
         self._read = read
+        self._results: Path | None = None
         self._values: dict[str, list[Message]] = {}
 
     @classmethod
@@ -71,9 +77,21 @@ class StoredRun:
             run = cls(json.loads(read(INDEX)), lambda name: read(name + VALUE_SUFFIX))
         except (ValueError, AttributeError):
             raise HistoryError("The index of this history is damaged.") from None
+        run._results = folder.parent.parent if folder.parent.name == HISTORY else None
         if not run.index.get("is_final") and (folder / REACHED).is_file():
             run._add_reached(read(REACHED).decode(errors="replace").splitlines())
         return run
+
+    def with_page(self, message: RetainedMessage) -> RetainedMessage:
+        """Complete a report, which is too large for the history, from the run's result files."""
+        msg: Mapping[str, Any] = message.msg
+        if self._results and message.omitted and is_page(message.msg):
+            path = self._results / Path(msg["filename"]).name
+            with suppress(OSError), open(path, "rb", opener=without_links) as file:
+                page = file.read(_MAX_PAGE_BYTES).decode(errors="replace")
+                if page.startswith(msg["payload"]) and not file.read(1):
+                    return replace(message, msg={**msg, "payload": page}, omitted="")
+        return message
 
     def _add_reached(self, ids: list[str]) -> None:
         """Mark what a killed process has done since it last wrote the index."""
@@ -196,7 +214,9 @@ class _EngineNodes:
                 PortData(count if len(wires) > 1 else node["received"], messages, port, sender)
             )
         outputs = [
-            PortData(side["count"], [_retained(*each) for each in run.messages(side)], port)
+            PortData(
+                side["count"], [run.with_page(_retained(*m)) for m in run.messages(side)], port
+            )
             for port, side in enumerate(node["outputs"])
         ]
         display = next((msg["payload"] for msg in run.value(node.get("display", ""))), None)

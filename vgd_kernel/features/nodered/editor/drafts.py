@@ -15,6 +15,7 @@ from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets.intake import marked
 
@@ -73,7 +74,7 @@ def from_canvas(
         in_store = names.intersection(marked(deployed)) - changes.keys()  # saved by JupyterLab
         if lost := names - in_store - _names(entry, values):
             raise FlowError(
-                f'Node "{entry.get("name") or id}" no longer has its credentials '
+                f'Node "{entry_name(entry)}" no longer has its credentials '
                 f"({', '.join(sorted(lost))}). Enter or remove them in its settings."
             )
         plain = _with_marks(entry, in_store)

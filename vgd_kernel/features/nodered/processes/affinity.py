@@ -22,7 +22,7 @@ from vgd_kernel.model.distribution.shared_state import (
 )
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import is_node
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import entry_name, has_type
 
 LOOSE = ""
 """A pseudo-tab for entries that are on no tab and that no tab needs. It never moves."""
@@ -173,5 +173,5 @@ def _rival_routes(routes: Iterable[tuple[str, str, str]]) -> Iterator[Bond]:
 
 def _name(entry: Entry) -> str:
     kind = "subflow" if entry["type"].startswith(SUBFLOW_PREFIX) else entry["type"]
-    name = entry.get("name") or entry.get("label") or entry["id"]
+    name = entry_name(entry)
     return f'the tab "{name}"' if kind == "tab" else f'the {kind} node "{name}"'

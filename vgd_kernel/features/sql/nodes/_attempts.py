@@ -60,7 +60,7 @@ class Attempts:
         if self._is_lasting and ctx.state.get(_SET_UP):
             self.database = replace(database, is_resumed=True)
         self._effects = effects_of(sql, self.database)
-        self._name = self._ctx.name or ctx.id
+        self._name = self._ctx.label
         self._has_begun = False
         self._reused, self._warned = set[str](), set[str]()
 

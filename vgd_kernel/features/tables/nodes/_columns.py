@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Table, counted, is_code_name, kind_of, literal
+from vgd_kernel.features.tables.nodes._table import Table, is_code_name, kind_of, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
@@ -223,10 +223,8 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
         error.bad_rows = bad_rows(table.frame, name, is_lost)
         raise error
     if lost:
-        table.warn(
-            f'Column "{name}" has {counted(lost, "value")} that cannot be parsed as a {noun}: '
-            f"{places}. {'It is' if lost == 1 else 'They are'} treated as missing."
-        )
+        one, many = f"is not a {noun}; it counts", f"are not {noun}s; they count"
+        table.warn(f'Column "{name}": {places} {one if lost == 1 else many} as empty.')
     return code
 
 

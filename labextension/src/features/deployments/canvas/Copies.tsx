@@ -49,8 +49,8 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
         live.say('error', reasonOf(error));
       });
     };
-    if (action !== 'Delete') run();
-    else live.say('warn', `Delete the ${kind} “${name}” and its history?`, { label: action, run });
+    if (action !== 'Remove') run();
+    else live.say('warn', `Remove the ${kind} “${name}” and its history?`, { label: action, run });
   };
   const actions = host.capabilities.schedule === false ? [] : copy.actions;
   const status = isCurrent === null ? 'Runs the saved file' : isCurrent ? 'Up to date' : 'Outdated';

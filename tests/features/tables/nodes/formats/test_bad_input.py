@@ -257,9 +257,9 @@ def test_a_year_of_two_digits_that_may_be_of_the_last_century_is_named() -> None
 def test_repeated_misfits_take_one_line() -> None:
     rows = [f"{'n/a' if n % 5 == 0 else n},{'?' if n == 1 else n}" for n in range(40)]
     assert read("\n".join(["price,count", *rows])).warnings == [
-        'the message: 9 cells were invalid and left empty: "n/a" in number column "price" '
+        'the message: 9 cells were left empty: "n/a" in column "price" is not a number '
         "(rows 2, 7, 12, 17, 22 and 3 more of the file); "
-        '"?" in number column "count" (row 3 of the file).'
+        '"?" in column "count" is not a number (row 3 of the file).'
     ]
     short = "a,b,c\n" + "x,2,3\nx,2,3\nx,2,3\nx,2\n" * 3 + "x,2,3\n" * 9
     assert read(short).warnings == [

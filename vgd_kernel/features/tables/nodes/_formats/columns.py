@@ -219,23 +219,27 @@ def _report_misfits(
         parts = [_misfits_text(name, each, rows) for name, each in columns[:_NAMED_COLUMNS]]
         if others := [name for name, _ in columns[_NAMED_COLUMNS:]]:
             parts.append(f"others in {listed(others)}")
-        reading.warnings.append(f"{total:,} cells were invalid and left empty: {'; '.join(parts)}.")
+        reading.warnings.append(f"{total:,} cells were left empty: {'; '.join(parts)}.")
 
 
 def _report_first(
     name: str, typed: TypedColumn, outcome: str, cells: Cells, options: Options, reading: Reading
 ) -> None:
     (at, text), kind = typed.misfits[0], typed.expected or typed.rule.kind
-    expected = "true or false" if kind == "boolean" else f"a {kind}"
-    seen = f"Row {cells.rows[at]}, column {quoted(name)}: {quoted(text)} is not {expected}"
+    seen = f"Row {cells.rows[at]}, column {quoted(name)}: {quoted(text)} is not {_expected(kind)}"
     reading.misfit(options, seen, outcome, partial(_misfit_rows, name, typed, cells))
 
 
+def _expected(kind: str) -> str:
+    return "true or false" if kind == "boolean" else f"a {kind}"
+
+
 def _misfits_text(name: str, typed: TypedColumn, rows: Sequence[int]) -> str:
-    """Return ``"n/a" in number column "price" (rows 3, 8 and 12 more of the file)``."""
+    """Return ``"n/a" in column "price" is not a number (rows 3, 8 and 12 more of the file)``."""
     texts = listed(list(dict.fromkeys(text for _, text in typed.misfits)))
     places = row_numbers([rows[at] for at, _ in typed.misfits], typed.misfit_count)
-    return f"{texts} in {typed.rule.kind} column {quoted(name)} ({places} of the file)"
+    expected = _expected(typed.rule.kind)
+    return f"{texts} in column {quoted(name)} is not {expected} ({places} of the file)"
 
 
 def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
