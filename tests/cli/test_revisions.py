@@ -100,7 +100,8 @@ def test_a_difference_names_nodes_and_adds_ids_only_to_shared_names(files, capsy
     paths = files(one=before, two=after)
     main(["diff", *paths])
     assert (
-        capsys.readouterr().out == f"~ inject\n    wires: [['clean']] -> [['out ({'3' * 16})']]\n"
+        capsys.readouterr().out
+        == f"~ inject timestamp\n    wires: [['clean']] -> [['out ({'3' * 16})']]\n"
     )
     main(["diff", "--json", *paths])
     assert json.loads(capsys.readouterr().out)["fields"][0]["after"] == [["3" * 16]]

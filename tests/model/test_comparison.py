@@ -100,11 +100,3 @@ def test_a_value_never_differs_from_itself(value):
 def test_values_differ_when_their_json_texts_do(one, other):
     texts = [json.dumps(value, sort_keys=True) for value in (one, other)]
     assert (differences(one, other, whole=True) == []) == (texts[0] == texts[1])
-
-
-def test_a_diff_names_unnamed_nodes_as_the_canvas_does():
-    reader = {"id": "3f2a9c1e0b7d4a55", "type": "read table", "path": "a.csv", "wires": [[]]}
-    sort = {"id": "sort-rows", "type": "sort rows", "by": [{"column": "day"}], "wires": [[]]}
-    changed, added = differences([reader], [reader | {"wires": [["sort-rows"]]}, sort])
-    assert str(changed) == "~ read table a.csv\n    wires: [[]] -> [['sort by day']]"
-    assert str(added) == "+ sort rows sort by day"

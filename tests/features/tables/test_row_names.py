@@ -26,7 +26,7 @@ def test_the_reader_and_a_later_step_name_the_same_line(tmp_path, more):
         )
     table.filter_rows(col("id") > 0).group_rows("note", total=col("fare").sum())
     texts = {each.name: each.text for each in logs_of(flow) if "4O.10" in each.text}
-    assert '"4O.10" in row 7.' in texts.pop("group by note")
+    assert '"4O.10" in row 7 is not a number' in texts.pop("group by note")
     assert [text.split(",")[0] for text in texts.values()] == ["fares.csv: Row 7"]
 
 
@@ -49,8 +49,11 @@ def test_a_chart_names_lines_and_split_rows_have_none(tmp_path):
     split.group_rows(total=col("fare").sum())
     with flow.run(keep_data=True) as run:
         run.wait(60)
-        assert '"x" in row 4.' in run.output("chart")["layout"]["title"]["subtitle"]["text"]
-        assert any('"x" in row 5.' in each.text for each in run.logs())
+        assert (
+            '"x" in row 4 is not a number'
+            in run.output("chart")["layout"]["title"]["subtitle"]["text"]
+        )
+        assert any('"x" in row 5 is not a number' in each.text for each in run.logs())
 
 
 def test_the_data_panel_names_types_as_forms_do_and_recognizes_prices_in_text():

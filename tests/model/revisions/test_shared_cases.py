@@ -34,3 +34,11 @@ def test_a_long_value_is_told_in_one_short_line():
     told = str(differences([before], [after])[0])
     assert [len(line) < 150 for line in told.splitlines()] == [True, True]
     assert told.endswith("...")
+
+
+def test_a_diff_names_unnamed_nodes_as_the_canvas_does():
+    reader = {"id": "3f2a9c1e0b7d4a55", "type": "read table", "path": "a.csv", "wires": [[]]}
+    sort = {"id": "sort-rows", "type": "sort rows", "by": [{"column": "day"}], "wires": [[]]}
+    changed, added = differences([reader], [reader | {"wires": [["sort-rows"]]}, sort])
+    assert str(changed) == "~ read table a.csv\n    wires: [[]] -> [['sort by day']]"
+    assert str(added) == "+ sort rows sort by day"

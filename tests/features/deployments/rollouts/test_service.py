@@ -287,7 +287,7 @@ async def test_a_revision_with_a_node_that_does_not_start_gets_no_message(site):
     await site.deploy(broken, "canary")
     outcome = (await site.ended())["revisions"][1]
     assert outcome["verdict"] == "rolled back"
-    assert 'node "work" is not running' in outcome["text"]
+    assert 'is not running: node "python (work)"' in outcome["text"]
     assert "no_such_module" in outcome["text"]
     assert (await site.account()).doubled == 0
 

@@ -47,9 +47,15 @@ def test_a_flow_is_split_behind_its_sources_wherever_they_were_moved_or_wired():
 @pytest.mark.parametrize(
     ("new", "why"),
     [
-        (revision(flow(source={"topic": "b"})), 'the mqtt in node "in" has changed'),
-        (revision([{**e, "port": 1} if e is BROKER else e for e in flow()]), '"in" has changed'),
-        (revision(flow({"id": "i", "type": "inject"})), 'the inject node "i" has changed'),
+        (revision(flow(source={"topic": "b"})), 'the mqtt in node "b (in)" has changed'),
+        (
+            revision([{**e, "port": 1} if e is BROKER else e for e in flow()]),
+            '"a (in)" has changed',
+        ),
+        (
+            revision(flow({"id": "i", "type": "inject"})),
+            'the inject node "timestamp (i)" has changed',
+        ),
         (revision(flow(), {"A": "1"}), "the environment has changed"),
         (revision(flow(), replicas=2), "the placement has changed"),
         (revision(flow(work={"type": "join"})), 'the join node "work" is stateful'),
