@@ -434,3 +434,10 @@ def has_role(entry: Mapping[str, Any], role: Role) -> bool:
 def entry_name(entry: Mapping[str, Any]) -> str:
     """Return the name of a node in messages, which is its label on the canvas."""
     return reported_name(entry, installed().get(str(entry["type"])))
+
+
+def mention(entry: Mapping[str, Any]) -> str:
+    """Return ``the inject node "timestamp"``; an ID stands in for a label that is only the type."""
+    type, name = entry["type"], entry_name(entry)
+    name = entry["id"] if name.partition(" (")[0] == type else name
+    return f'the {"subflow" if type.startswith("subflow:") else type} node "{name}"'

@@ -9,11 +9,11 @@ from collections.abc import Callable, Iterable, Mapping
 from pydantic import BaseModel
 
 from vgd_kernel.features.deployments.partition_map import texts_of
-from vgd_kernel.features.deployments.rollouts.split_plan import mention, running_nodes
+from vgd_kernel.features.deployments.rollouts.split_plan import running_nodes
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_type, mention
 
 _TIMERS = re.compile(r"setTimeout|setInterval|await|Promise|node\.(after|spawn)")
 

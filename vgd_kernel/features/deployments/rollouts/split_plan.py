@@ -17,7 +17,7 @@ from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.wiring import is_node, wires_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.registry import Registry, entry_name, has_type
+from vgd_kernel.model.registry import Registry, has_type, mention
 
 _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""
@@ -162,8 +162,3 @@ def _single_nodes(new: Revision, nodes: Mapping[str, Entry], sources: set[str]) 
             yield f"{mention(entry)} is a source inside a subflow"
         elif id in sources and id in fed:
             yield f"{mention(entry)} both receives messages and generates its own"
-
-
-def mention(entry: Entry) -> str:
-    """Return a node's description for use in a message."""
-    return f'the {entry["type"]} node "{entry_name(entry)}"'

@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.features.jobs.exporting.workflow import ExportError
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.wiring import is_structural, links_of, wires_of
-from vgd_kernel.model.registry import entry_name
+from vgd_kernel.model.registry import mention
 
 Node = Mapping[str, Any]
 
@@ -30,11 +30,6 @@ class Order:
 
     sources: Mapping[str, tuple[Node, ...]]
     notes: tuple[str, ...]
-
-
-def describe(node: Node) -> str:
-    """Return a node's type and name, for messages."""
-    return f'the {node["type"]} node "{entry_name(node)}"'
 
 
 def read_order(document: FlowDocument) -> Order:
@@ -68,7 +63,7 @@ def read_order(document: FlowDocument) -> Order:
         ordered = list(TopologicalSorter(graph).static_order())
     except CycleError as error:
         raise ExportError(
-            f"{describe(nodes[error.args[1][0]])} is part of a loop, but other engines run each "
+            f"{mention(nodes[error.args[1][0]])} is part of a loop, but other engines run each "
             "notebook only once. Remove a wire."
         ) from None
     notes = tuple(_left_behind(document, nodes, set(ordered)))
@@ -83,12 +78,12 @@ def _is_enabled(node: Node, document: FlowDocument) -> bool:
 def _check_step(node: Node, nodes: Mapping[str, Node]) -> None:
     if node["type"] == "job":
         raise ExportError(
-            f"{describe(node)} runs a job on this server, which other engines cannot do. Replace "
+            f"{mention(node)} runs a job on this server, which other engines cannot do. Replace "
             "it with a notebook node."
         )
     home = nodes.get(str(node.get("z") or ""), {})
     if node["type"] == "notebook" and home.get("type") == "subflow":
-        raise ExportError(f"{describe(node)} is in a subflow. Move it to a tab.")
+        raise ExportError(f"{mention(node)} is in a subflow. Move it to a tab.")
 
 
 def _sources(
@@ -101,7 +96,7 @@ def _sources(
         node = nodes[waiting.pop()]
         if node["id"] in seen:
             raise ExportError(
-                f"{describe(node)} reaches {describe(step)} by two paths, but other engines run "
+                f"{mention(node)} reaches {mention(step)} by two paths, but other engines run "
                 "each notebook only once. Remove a wire."
             )
         seen.add(node["id"])
@@ -111,18 +106,18 @@ def _sources(
             sources.append(node)
         else:
             raise ExportError(
-                f"{describe(node)} is upstream of {describe(step)}, but only inject, notebook, "
+                f"{mention(node)} is upstream of {mention(step)}, but only inject, notebook, "
                 "link and junction nodes can be exported. Move its work into a notebook. A "
                 "notebook with several incoming wires waits for all of them automatically."
             )
     if not sources:
         raise ExportError(
-            f"Nothing starts {describe(step)}. Wire it to an inject node or a notebook, or "
+            f"Nothing starts {mention(step)}. Wire it to an inject node or a notebook, or "
             "disable it."
         )
     if len(sources) > 1 and any(node["type"] == "inject" for node in sources):
         raise ExportError(
-            f"{describe(step)} is started by both an inject node and another node, so it runs "
+            f"{mention(step)} is started by both an inject node and another node, so it runs "
             "twice. Remove a wire, so that it is started by one inject node or only by notebooks."
         )
     return tuple(sorted(sources, key=lambda node: str(node["id"])))
@@ -137,7 +132,7 @@ def _left_behind(
         if is_frame or node["id"] in carried:
             own = node.get("vgd")
             for key in own if isinstance(own, Mapping) else ():
-                yield f'The setting "{key}" of {describe(node)} is not exported.'
+                yield f'The setting "{key}" of {mention(node)} is not exported.'
         elif kind not in (*PASS_THROUGH, "comment"):
             why = "no notebook depends on it" if node["id"] in enabled else "it is disabled"
-            yield f"T{describe(node)[1:]} is not exported: {why}."
+            yield f"T{mention(node)[1:]} is not exported: {why}."

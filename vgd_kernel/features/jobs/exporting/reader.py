@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 from pydantic import BaseModel, ValidationError
 
-from vgd_kernel.features.jobs.exporting.order import Node, describe, read_order
+from vgd_kernel.features.jobs.exporting.order import Node, read_order
 from vgd_kernel.features.jobs.exporting.plans import with_times_of
 from vgd_kernel.features.jobs.exporting.workflow import ExportError, Result, Step, Workflow
 from vgd_kernel.features.jobs.model import JobPlan
@@ -30,6 +30,7 @@ from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import to_text
+from vgd_kernel.model.registry import mention
 from vgd_kernel.model.values.paths import parse_message_path
 from vgd_kernel.model.values.typed_inputs import constant_input, parse_json
 from vgd_kernel.nodes.common.inject import Inject
@@ -96,7 +97,7 @@ class _Reader:
         constants = {k: v for k, v in offered.items() if declared is None or k in declared}
         variables: dict[str, Variable] = {}
         for row in {row.p: row for row in config.parameters if row.p}.values():
-            where = f'the parameter "{row.p}" of {describe(node)}'
+            where = f'the parameter "{row.p}" of {mention(node)}'
             if not row.p.isidentifier() or iskeyword(row.p):
                 raise ExportError(f"{where} is not a valid name. Use an identifier such as day_1.")
             name = variable_in(row.v)
@@ -147,7 +148,7 @@ class _Reader:
         """Return the notebook of a node, and note what other engines do differently."""
         if not config.notebook or variable_in(config.notebook) or variable_in(config.output):
             raise ExportError(
-                f"{describe(node)} receives a path only at run time. Enter the paths of the "
+                f"{mention(node)} receives a path only at run time. Enter the paths of the "
                 "notebook and its executed copy in the node."
             )
         notebook = read_notebook(self._folder / config.notebook)
@@ -171,7 +172,7 @@ class _Reader:
         inject = self.injects[node["id"]] = _config(Inject, node)
         payload = None
         for prop in inject.props:
-            where = f"msg.{prop.p} of {describe(node)}"
+            where = f"msg.{prop.p} of {mention(node)}"
             match parse_message_path(prop.p):
                 case ("payload",):
                     is_own = prop.v is None
@@ -191,7 +192,7 @@ class _Reader:
         before = self.parameters.setdefault(name, default)
         if before != default or isinstance(before, bool) != isinstance(default, bool):
             raise ExportError(
-                f"The parameter {name!r} is {default!r} for {describe(node)} but {before!r} for "
+                f"The parameter {name!r} is {default!r} for {mention(node)} but {before!r} for "
                 "an earlier node. Use the same value and type, or give each parameter its own "
                 "name."
             )
@@ -207,7 +208,7 @@ def _config(node_type: type[Config], node: Node) -> Config:
         first = error.errors(include_url=False)[0]
         field = ".".join(map(str, first["loc"])) or "a field"
         raise ExportError(
-            f"{field} of {describe(node)} is invalid: {first['msg']}. Correct it in the node."
+            f"{field} of {mention(node)} is invalid: {first['msg']}. Correct it in the node."
         ) from None
 
 

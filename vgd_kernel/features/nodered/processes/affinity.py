@@ -22,7 +22,7 @@ from vgd_kernel.model.distribution.shared_state import (
 )
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import is_node
-from vgd_kernel.model.registry import entry_name, has_type
+from vgd_kernel.model.registry import entry_name, has_type, mention
 
 LOOSE = ""
 """A pseudo-tab for entries that are on no tab and that no tab needs. It never moves."""
@@ -172,6 +172,4 @@ def _rival_routes(routes: Iterable[tuple[str, str, str]]) -> Iterator[Bond]:
 
 
 def _name(entry: Entry) -> str:
-    kind = "subflow" if entry["type"].startswith(SUBFLOW_PREFIX) else entry["type"]
-    name = entry_name(entry)
-    return f'the tab "{name}"' if kind == "tab" else f'the {kind} node "{name}"'
+    return f'the tab "{entry_name(entry)}"' if entry["type"] == "tab" else mention(entry)
