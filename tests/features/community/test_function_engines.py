@@ -329,4 +329,4 @@ async def test_a_broker_restarts_when_its_nodes_change_their_engine(make_palette
             entry | {"func": "this"} if entry["id"] == "f" else entry for entry in before
         ]), "nodes")  # fmt: skip
         assert {"b", "m"} <= set(deployed.stopped)
-        assert any("mqtt" in line and "connections close" in line for line in flow.log)
+        assert any("mqtt" in line and "Connections close" in line for line in flow.log)

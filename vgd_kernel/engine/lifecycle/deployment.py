@@ -336,7 +336,7 @@ class Deployer:
         known = set(self._world.plan.problems)
         moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
         if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
-            text = "Their timers end, their connections close, and context.x values are lost"
+            text = "Connections close, timers, variables and context.x are lost, and On Start runs"
             text = f"Unmodified nodes change their engine and restart: {names}. {text}."
             self._world.reports.log(None, "warn", text)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
