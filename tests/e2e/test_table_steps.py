@@ -137,3 +137,20 @@ flow"""
     editor.locator(".vgd-selected").get_by_title("Run up to here").click()
     expect(editor.get_by_test_id("data-size")).to_have_text("5 rows × 3 columns")
     use_tool(editor, "auto-update")
+
+
+def test_a_decimal_type_is_typed_into_the_form(lab: Lab, page: Page) -> None:
+    (lab.root / "fares.csv").write_text(RENTALS)
+    cell = """from vgd_kernel import Flow
+flow = Flow("fares")
+flow.read_table("fares.csv", types={"Fare": "decimal(12,2)"}, name="read")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "fares.ipynb", cell), "read")
+    editor.get_by_test_id("node-read").dblclick()
+    user = Builder(page)
+    expect(user.field("types.0.type")).to_contain_text("decimal(12,2)")
+    picture(page, "column-types")
+    user.choose("types.0.type", "Other")
+    user.field("types.0.type").fill("decimal(9,3)")
+    user.done()
+    expect(page.locator(".jp-Cell .cm-content").first).to_contain_text('"Fare": "decimal(9,3)"')

@@ -155,8 +155,7 @@ class Packer:
         from vgd_kernel.services.tables.arrow import to_arrow
 
         parts, stream = to_arrow(value)
-        notes = {key: text for key, text in value.attrs.items() if type(key) is type(text) is str}
-        packed = self._nested([parts, len(stream), notes])  # these have the declared column types
+        packed = self._nested([parts, len(stream)])
         self._apart += stream  # behind what columns of objects have put there
         return msgpack.ExtType(_ARROW, packed)
 
@@ -273,9 +272,7 @@ class Unpacker:
                 stream = [self._take() for _ in range(inner[1])]
                 from vgd_kernel.services.tables.arrow import from_arrow
 
-                table = from_arrow(inner[0], stream)
-                table.attrs.update(*inner[2:3])
-                return table
+                return from_arrow(inner[0], stream)
             case 47:  # _CELL
                 from vgd_kernel.services import lossless
 

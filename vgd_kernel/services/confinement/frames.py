@@ -42,7 +42,7 @@ class _CheckingUnpacker(Unpacker):
             return super()._restore(code, data)
         import pyarrow
 
-        parts, count, *_ = self._decode(data)
+        parts, count = self._decode(data)
         stream = [self._take() for _ in range(count)]
         if stream:
             pyarrow.ipc.open_stream(b"".join(stream)).read_next_batch().validate(full=True)

@@ -64,8 +64,10 @@ def take_apart(value: Any, write: Callable[[Any], Any] = column_apart) -> list[A
         levels = range(value.index.nlevels)
         index = [write(value.index.get_level_values(level).to_series()) for level in levels]
     columns = [write(value.iloc[:, position]) for position in range(value.shape[1])]
+    # These have the declared column types. Earlier versions take any kind but "series" as "frame".
+    notes = {key: text for key, text in value.attrs.items() if type(key) is type(text) is str}
     return [
-        "frame", list(value.columns), list(value.columns.names), columns,
+        notes or "frame", list(value.columns), list(value.columns.names), columns,
         index, list(value.index.names), len(value),
     ]  # fmt: skip
 
@@ -88,4 +90,5 @@ def put_together(parts: list[Any], read: Callable[[Any], Any] = column_together)
         return frame[0].rename(names[0])
     frame.columns = pandas.Index(names) if names else pandas.RangeIndex(0)
     frame.columns.names = names_of_columns
+    frame.attrs = {} if kind == "frame" else kind
     return frame

@@ -49,13 +49,14 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
         assert_same(module.read_table(second), table, seed)
 
 
-def test_a_wire_between_workers_keeps_the_schema():
+@pytest.mark.parametrize("arrow", [False, True])
+def test_a_wire_between_workers_keeps_the_schema(arrow):
     columns = {"map": pa.array([[("k", 1)], None], pa.map_(pa.string(), pa.int64()))}
     for name, (kind, values) in COLUMNS.items():
         columns[name] = pa.array([values[0], None], kind)
         columns[f"{name} lists"] = pa.array([values[:1], values[-1:]], pa.list_(kind))
     table = pa.table(columns).drop_columns("size lists")
-    parcel = Packer(id, 10**6, arrow=True).pack({"payload": as_objects(from_arrow(table))})
+    parcel = Packer(id, 10**6, arrow=arrow).pack({"payload": as_objects(from_arrow(table))})
     (msg,) = Unpacker().unpack(join([parcel]), [*map(bytes, parcel[1:])], id)
     copy = to_arrow(as_declared(msg["payload"]))
     for name in table.column_names:
