@@ -28,7 +28,7 @@ def stored(table, path):
 
 def assert_same(copy, table, seed):
     for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
-        assert own == declared or all(map(pa.types.is_dictionary, (own, declared))), seed
+        assert own == declared or own.index_type == declared.index_type, seed  # of a dictionary
     assert copy.to_pylist() == table.to_pylist(), seed
 
 

@@ -14,7 +14,7 @@ import pandas as pd
 
 ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
-"""The key in ``attrs`` for JSON with Arrow's types of strings, and of floats without values."""
+"""The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats."""
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
 """A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
@@ -50,6 +50,8 @@ def from_arrow(table: Any) -> Any:
                 frame[name] = np.where(is_stored, STORED_NAN, frame[name].to_numpy())
         if cells.type in _string_types() or (kind == "double" and cells.null_count == len(cells)):
             notes[name] = kind
+        elif kind.startswith("dictionary"):
+            notes[name] = str(cells.type.index_type)
     if notes:
         frame.attrs[STRING_TYPES] = json.dumps(notes)
     return frame
@@ -85,7 +87,7 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     frame = frame.copy(deep=False)
     frame.attrs.pop(ARROW_TYPES, None)
     notes = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
-    strings = {name: kind for name, kind in notes.items() if kind != "double"}
+    strings = {name: kind for name, kind in notes.items() if "string" in kind}
     table = pa.Table.from_pandas(frame, schema, preserve_index=False)
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
@@ -94,8 +96,14 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
             cells = table[at].cast(pa.decimal128(38, field.type.scale))
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
-        elif pa.types.is_dictionary(field.type) and field.type.value_type == pa.null():
-            cells = pa.nulls(len(table), pa.dictionary(field.type.index_type, pa.string()))
+        elif pa.types.is_dictionary(field.type) and schema is None:
+            own = notes.get(field.name, "")  # pandas chooses the narrowest codes
+            codes = pa.type_for_alias(own if "int" in own else "int32")
+            codes = max(codes, field.type.index_type, key=lambda kind: kind.bit_width)
+            if (labels := field.type.value_type) == pa.null():
+                cells = pa.nulls(len(table), pa.dictionary(codes, pa.string()))
+            else:
+                cells = table[at].cast(pa.dictionary(codes, labels, field.type.ordered))
         elif (is_stored := stored_nans(column)) is not None:
             cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
         elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:
