@@ -43,7 +43,10 @@ def __getattr__(name: str) -> Any:
     module = _CORE_NAMES.get(name) or _public_names().get(name)
     if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    return getattr(importlib.import_module(module), name)
+    from vgd_kernel.model.python.garbage import without_collector
+
+    with without_collector():
+        return getattr(importlib.import_module(module), name)
 
 
 def __dir__() -> list[str]:

@@ -21,6 +21,7 @@ from vgd_kernel.model.checks.validation import check, refuse
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.js.fast_path import differences
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.model.security.confinement import TRUSTED
 from vgd_kernel.services.confinement.config import Place
@@ -255,7 +256,8 @@ class Platform:
         self.standing = JobOwners(folder, settings.rights)
         self.servers: Callable[[], list[dict[str, Any]]] = list
         self._services: dict[type, Any] = {}
-        self._hooks: list[Hooks] = [part.setup(self) for part in parts("server")]
+        with without_collector():
+            self._hooks: list[Hooks] = [part.setup(self) for part in parts("server")]
 
     def provide(self, **services: object) -> None:
         """Make services available by their classes, and as attributes by their names."""

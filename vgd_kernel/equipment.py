@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import cache, partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.feature import parts
 from vgd_kernel.model.js.sidecar import Sidecars
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.security.confinement import Policy, Sandboxes, listed
 from vgd_kernel.model.services import (
@@ -42,9 +43,6 @@ from vgd_kernel.settings import (
     whole_environment,
 )
 
-if TYPE_CHECKING:
-    pass
-
 
 @cache
 def runtime_services() -> Mapping[type, Any]:
@@ -56,6 +54,7 @@ def deployment_services() -> Mapping[type, Any]:
     return {**runtime_services(), Policy: read_settings(Path.cwd()).sandbox.policy("deployments")}
 
 
+@without_collector()  # it imports a part of every feature
 def make_services(settings: Settings) -> Mapping[type, Any]:
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks

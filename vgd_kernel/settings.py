@@ -33,6 +33,7 @@ from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.system.host import reload_time_zone, state_home
+from vgd_kernel.system.host import whole_environment as whole_environment
 
 FILE = "vgd.toml"
 SERVER_FOLDER_VARIABLE = "VGD_SERVER_FOLDER"
@@ -202,12 +203,13 @@ def _server_values(folder: Path, environment: Mapping[str, str]) -> dict[str, An
 
 
 def _with_variables(data: dict[str, Any], root: Path, environment: Mapping[str, str]) -> Settings:
+    variables = {name: environment[name] for name in environment if name.startswith("VGD_")}
     for table, section in Settings.model_fields.items():
         model = section.annotation
         assert isinstance(model, type)
         assert issubclass(model, BaseModel)
         for name in model.model_fields:
-            value = environment.get(f"VGD_{name.upper()}", "")
+            value = variables.get(f"VGD_{name.upper()}", "")
             if value:
                 data.setdefault(table, {})[name] = value
     return _validated(data, root)
@@ -309,11 +311,6 @@ def identity_folder(settings: Settings) -> Path:
 def user_state_folder() -> Path:
     """Return the default root folder for this user's state."""
     return state_home(os.environ) / "visualgriddev"
-
-
-def whole_environment() -> dict[str, str]:
-    """Return all environment variables, including secrets, for the platform's own processes."""
-    return dict(os.environ)
 
 
 def process_environment() -> dict[str, str]:

@@ -5,9 +5,11 @@ from __future__ import annotations
 from typing import Any
 
 import vgd_kernel._moved_modules  # noqa: F401 - finds old paths, such as vgd_server.hub
+from vgd_kernel.model.python.garbage import without_collector
 
 
 def _jupyter_server_extension_points() -> list[dict[str, Any]]:
-    from vgd_server.app import VGDServerApp
+    with without_collector():
+        from vgd_server.app import VGDServerApp
 
     return [{"module": "vgd_server", "app": VGDServerApp}]

@@ -17,6 +17,7 @@ from traitlets import Unicode
 
 from vgd_kernel.feature import extended
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import (
     Settings,
@@ -49,12 +50,14 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         "", config=True, help="Folder for deployments and jobs. Defaults to VGD_STATE_DIR."
     )
 
+    @without_collector()  # this and the next one import much
     def _link_jupyter_server_extension(self, serverapp: Any) -> None:
         """Let features configure other extensions, which are loaded when all are linked."""
         for link in hooks("link"):
             link(serverapp)
         super()._link_jupyter_server_extension(serverapp)
 
+    @without_collector()
     def initialize_settings(self) -> None:
         environment = whole_environment()
         drop_secret_variables()

@@ -36,7 +36,7 @@ MAX_WAIT_S = 30.0
 class Body(BaseModel):
     """Base of request bodies: unknown keys are refused."""
 
-    model_config = ConfigDict(extra="forbid", frozen=True)
+    model_config = ConfigDict(extra="forbid", frozen=True, defer_build=True)
 
 
 @runtime_checkable

@@ -74,6 +74,7 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
     def announce(self) -> None:
         """Send the URL to the parent process, and stop when that process exits."""
         gc.freeze()
+        gc.set_threshold(10_000)  # each round of metrics replaces thousands of objects
         gc.enable()
         sys.stdout.write(json.dumps({"url": self.connection_url}) + "\n")
         sys.stdout.flush()

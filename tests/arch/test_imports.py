@@ -45,7 +45,7 @@ def test_the_routes_of_the_server_load_no_library_for_tables() -> None:
     code = (
         "import sys; sys.modules['rfc3987_syntax'] = None; "
         "from vgd_server.routes import routes; routes(); "
-        "print(sorted({'numpy', 'pandas', 'plotly'} & set(sys.modules)))"
+        "print(sorted({'numpy', 'pandas', 'plotly', 'httpx'} & set(sys.modules)))"
     )
     assert python(code) == "[]"
 
@@ -97,6 +97,28 @@ print(*sorted(".".join(words[1:]) for words in ours if words[1:2] != ["features"
     text, _, modules = python(code).rpartition("\n")
     assert modules == " _moved_modules cli cli.index cli.overview cli.start feature"
     assert text == python("from vgd_kernel.cli.main import main; main(['--help'])")
+
+
+def test_listing_deployments_loads_neither_settings_nor_nodes() -> None:
+    code = (
+        "import sys, vgd_kernel.cli.start, vgd_kernel.services.client; "
+        "from vgd_kernel.cli.main import make_parser; make_parser('ps'); "
+        "print({'vgd_kernel.settings', 'vgd_kernel.model.node'} & set(sys.modules))"
+    )
+    assert python(code) == "set()"
+
+
+def test_the_import_that_checks_an_upgrade_loads_the_settings() -> None:
+    code = "import sys, vgd_kernel.cli.main; print('vgd_kernel.settings' in sys.modules)"
+    assert python(code) == "True"
+
+
+def test_the_node_api_has_all_its_names_whatever_was_imported_before() -> None:
+    code = (
+        "import vgd_kernel.model as m; m.errors.FlowError; import vgd_kernel.model.function_node; "
+        "[getattr(m, name) for name in m.__all__]; print(callable(m.function_node))"
+    )
+    assert python(code) == "True"
 
 
 def test_a_script_imports_only_the_node_types_that_it_uses(tmp_path) -> None:

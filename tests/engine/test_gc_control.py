@@ -10,8 +10,8 @@ from vgd_kernel.engine.lifecycle.gc_control import (
     SWEEP_EACH,
     YOUNG_OBJECTS,
     GcController,
-    without_collector,
 )
+from vgd_kernel.model.python.garbage import without_collector
 
 
 class Cycle:

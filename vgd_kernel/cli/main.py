@@ -32,8 +32,9 @@ from vgd_kernel.system.host import use_utf8_streams
 from vgd_kernel.system.patches import defer_iri_grammar, skip_httpx_command
 
 # An upgrade imports this module to check that the settings of all features load.
-with suppress(FeatureError):  # `main` gets it again, and reports it
-    importlib.import_module("vgd_kernel.cli.remote")
+if "vgd_kernel.cli.start" not in sys.modules:  # the program loads them only where it needs them
+    with suppress(FeatureError):  # `main` gets it again, and reports it
+        importlib.import_module("vgd_kernel.settings")
 
 
 class _Parser(argparse.ArgumentParser):

@@ -66,12 +66,14 @@ class Progress:
 
 def _bar(**options: Any) -> Any:
     """Return tqdm's bar for where this process shows its output; False where there is none."""
+    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
+    if shell is None and not (sys.stderr and sys.stderr.isatty()):
+        return False
     try:
         from tqdm import auto, tqdm
     except ImportError:  # comes with papermill, which an edge worker does not have
         return False
     # tqdm takes any process that has imported ipykernel for a notebook, and prints the widget
-    shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
     if hasattr(shell, "kernel") and auto.notebook_tqdm.__module__ == "tqdm.notebook":
         return auto.tqdm(**options, leave=False, disable=False)
     return tqdm(**options, leave=False, disable=None)  # None shows it only on a terminal

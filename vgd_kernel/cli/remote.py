@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.settings import whole_environment
+from vgd_kernel.system.host import whole_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -25,15 +25,14 @@ if TYPE_CHECKING:
 
 export_lazily(
     __name__,
-    Deployed="lifecycle.deployment",
-    NodeCounters="measurement.counters",
-    NodeMetrics="measurement.metrics",
-    PortMetrics="measurement.metrics",
-    DeployKind="planning.differences",
-    Run="run",
-    RunOptions="run",
-    start="run",
-    Clock="scheduling.clock",
+    {
+        "lifecycle.deployment": "Deployed",
+        "measurement.counters": "NodeCounters",
+        "measurement.metrics": "NodeMetrics PortMetrics",
+        "planning.differences": "DeployKind",
+        "run": "Run RunOptions start",
+        "scheduling.clock": "Clock",
+    },
 )
 
 __all__ = (

@@ -36,7 +36,6 @@ from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.lifecycle.deployment import Deployed, Deployer
-from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.engine.lifecycle.python_environment import open_installation
 from vgd_kernel.engine.lifecycle.repairs import Repairs
 from vgd_kernel.engine.lifecycle.shutdown import close_nodes
@@ -79,6 +78,7 @@ from vgd_kernel.model.errors import (
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import GIVEN_KEY, Message, clone
 from vgd_kernel.model.python.environment import Installation
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.context_stores import ContextBackend
 from vgd_kernel.model.runtime.folders import FlowFolder

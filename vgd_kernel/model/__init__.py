@@ -7,27 +7,47 @@ Node authors import everything they need from this package:
 The top-level modules define that API. The subpackages group the rest by subject.
 """
 
-from vgd_kernel.model.catalog.labels import Label
-from vgd_kernel.model.catalog.port_types import ByField
-from vgd_kernel.model.context import Context, ContextStore, Emitted, Scope, Send, Timer
-from vgd_kernel.model.flow import Change, Entry, FlowDocument
-from vgd_kernel.model.function_node import function_node
-from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
-from vgd_kernel.model.node import (
-    Node,
-    NodeSpec,
-    OutputsFrom,
-    Receive,
-    RunIn,
-    code_field,
-    config_field,
-    hidden_field,
-    nodes_field,
-    run_in_field,
-    text_field,
-    typed_field,
+from typing import TYPE_CHECKING
+
+from vgd_kernel._lazy_names import export_lazily
+
+if TYPE_CHECKING:
+    from vgd_kernel.model.catalog.labels import Label
+    from vgd_kernel.model.catalog.port_types import ByField
+    from vgd_kernel.model.context import Context, ContextStore, Emitted, Scope, Send, Timer
+    from vgd_kernel.model.flow import Change, Entry, FlowDocument
+    from vgd_kernel.model.function_node import function_node
+    from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
+    from vgd_kernel.model.node import (
+        Node,
+        NodeSpec,
+        OutputsFrom,
+        Receive,
+        RunIn,
+        code_field,
+        config_field,
+        hidden_field,
+        nodes_field,
+        run_in_field,
+        text_field,
+        typed_field,
+    )
+    from vgd_kernel.model.registry import Registry, installed
+
+export_lazily(
+    __name__,
+    {
+        "catalog.labels": "Label",
+        "catalog.port_types": "ByField",
+        "context": "Context ContextStore Emitted Scope Send Timer",
+        "flow": "Change Entry FlowDocument",
+        "function_node": "function_node",
+        "message": "UNDEFINED Message clone clone_value",
+        "node": "Node NodeSpec OutputsFrom Receive RunIn code_field config_field hidden_field "
+        "nodes_field run_in_field text_field typed_field",
+        "registry": "Registry installed",
+    },
 )
-from vgd_kernel.model.registry import Registry, installed
 
 __all__ = (
     "UNDEFINED",

@@ -14,7 +14,6 @@ import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from copy import copy
 from functools import cache, cached_property
-from importlib.metadata import entry_points
 from importlib.util import find_spec
 from pathlib import Path
 from types import MappingProxyType, ModuleType
@@ -35,6 +34,7 @@ from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node, Role
+from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 
 GROUP = "vgd.nodes"

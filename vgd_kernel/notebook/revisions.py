@@ -6,13 +6,9 @@ import html
 from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime
-from typing import TYPE_CHECKING
 
 from vgd_kernel.model.revisions.difference import EntryDifference
 from vgd_kernel.services.revisions import FlowRevision, RevisionStore
-
-if TYPE_CHECKING:
-    pass
 
 
 class Revisions(tuple[FlowRevision, ...]):

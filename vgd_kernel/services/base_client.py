@@ -65,6 +65,7 @@ class BaseClient:
             headers=headers,
             timeout=TIMEOUT_S,
             transport=transport,
+            verify=not self.url.startswith("http://"),  # loading certificates takes 20 ms
             trust_env=False,  # a proxy for the internet is no way to a server on this machine
         )
         self._server: HeadlessServer | None = None

@@ -7,8 +7,8 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.model.python.garbage import without_collector
 
 
 def read_json(text: bytes, what: str) -> Any:

@@ -51,6 +51,11 @@ def usable_cores() -> int:
     return os.cpu_count() or 1
 
 
+def whole_environment() -> dict[str, str]:
+    """Return all environment variables, including secrets, for the platform's own processes."""
+    return dict(os.environ)
+
+
 def state_home(environment: Mapping[str, str]) -> Path:
     """Return the folder in which this user's programs keep their state."""
     if sys.platform == "win32":

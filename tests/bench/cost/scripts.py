@@ -39,6 +39,8 @@ df["month"] = df.ordered_at.dt.to_period("M").dt.start_time
 sums = df.groupby(["month", "region"]).agg(rev=("rev", "sum"), orders=("rev", "size"))
 sums.to_csv("pandas.csv")
 """
+SCRIPTS = {"flow": FLOW, "pandas": PANDAS}
+"""Each reads the file that its argument names, and writes a CSV file with its own name."""
 
 
 def environment(folder: Path) -> dict[str, str]:
@@ -96,7 +98,7 @@ def script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             folder = Path(name)
             _write_orders(folder / file, count)
             laps = [
-                [cpu_of([sys.executable, "-c", code, file], folder) for code in (FLOW, PANDAS)]
+                [cpu_of([sys.executable, "-c", code, file], folder) for code in SCRIPTS.values()]
                 for _ in range(repetitions + 1)  # the first compiles the bytecode
             ]
             ours, theirs = (pd.read_csv(folder / x).rev.sum() for x in ("flow.csv", "pandas.csv"))

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any, cast
 from unittest.mock import patch
 
+from cost.scripts import SCRIPTS
 from goals import NO_GOAL, Measure, Row, middle_of
 
 from tables import tpch
@@ -128,32 +129,6 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
             yield from compared(f"CSV of {name}, {how}", 1, laps, flow=flow, pandas=peer)
 
 
-SCRIPTS = {
-    "flow": """
-from vgd_kernel import Flow, col
-flow = Flow("monthly")
-(
-    flow.read_table("orders.csv")
-    .filter_rows("qty > 2")
-    .add_column("rev", "qty * price * (1 - coalesce(discount, 0))")
-    .dates_and_text("ordered_at", action="period", period="month", to="month")
-    .group_rows("month", "region", rev=col("rev").sum(), orders=col.count())
-    .write_table("monthly.csv")
-)
-with flow.run() as run:
-    run.wait(600)
-""",
-    "pandas": """
-import pandas as pd
-table = pd.read_csv("orders.csv", parse_dates=["ordered_at"]).query("qty > 2")
-table["rev"] = table["qty"] * table["price"] * (1 - table["discount"].fillna(0))
-table["month"] = table["ordered_at"].dt.to_period("M")
-groups = table.groupby(["month", "region"])
-groups.agg(rev=("rev", "sum"), orders=("rev", "size")).to_csv("monthly.csv")
-""",
-}
-
-
 def script_rows(folder: Path, laps: int) -> Iterator[Row]:
     """Run whole scripts, with their imports, that summarize 2 million orders in a CSV file."""
     import numpy as np
@@ -171,12 +146,12 @@ def script_rows(folder: Path, laps: int) -> Iterator[Row]:
         nan_to_null=True,
     ).write_csv(folder / "orders.csv")
 
-    def revenue(script: str) -> Any:
-        (result := folder / "monthly.csv").unlink(missing_ok=True)
-        subprocess.run([sys.executable, "-c", script], cwd=folder, check=True)
+    def revenue(name: str) -> Any:
+        (result := folder / f"{name}.csv").unlink(missing_ok=True)
+        subprocess.run([sys.executable, "-c", SCRIPTS[name], "orders.csv"], cwd=folder, check=True)
         return pl.read_csv(result)["rev"].sum()
 
-    scripts = {name: partial(revenue, script) for name, script in SCRIPTS.items()}
+    scripts = {name: partial(revenue, name) for name in SCRIPTS}
     yield from compared("a whole script, 2 million CSV rows", 1, laps, **scripts)
 
 

@@ -40,3 +40,24 @@ def test_repeated_calls_do_not_pile_up_defaults():
     for _ in range(3):
         import_distributed()
     assert dask.config.defaults.count(QUIET) == 1
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_workers_beat_slowly_only_while_the_scheduler_has_no_tasks():
+    from vgd_kernel.services.cluster.dask_import import IDLE_S, import_distributed, quiet_scheduler
+
+    distributed, local = (
+        import_distributed(),
+        {"host": "127.0.0.1", "dashboard_address": "127.0.0.1:0"},
+    )
+    async with (
+        quiet_scheduler(distributed, port=0, dashboard=False, **local) as scheduler,
+        distributed.Worker(scheduler.address, dashboard=False, **local) as worker,
+        distributed.Client(scheduler.address, asynchronous=True) as client,
+    ):
+        await worker.heartbeat()
+        assert worker.periodic_callbacks["heartbeat"].callback_time == 1000 * IDLE_S
+        assert await (task := client.submit(abs, -1)) == 1
+        await worker.heartbeat()
+        assert worker.periodic_callbacks["heartbeat"].callback_time == 500, task

@@ -119,6 +119,19 @@ def test_a_syntax_error_of_javascript_names_the_line_at_the_start(play: Play) ->
     assert caught.value.problems[0].field == "func"
 
 
+def test_code_that_closes_its_function_leaves_nothing_for_the_next_check() -> None:
+    from vgd_kernel.nodes.function._javascript.code import syntax_errors
+    from vgd_kernel.nodes.function.function import Function
+    from vgd_kernel.services.javascript import MiniRacerFactory
+
+    engine = MiniRacerFactory()
+    escaping = Function(func="}); let taken; function JSON() {}; (function () {")
+    assert [*syntax_errors(escaping, engine), *syntax_errors(escaping, engine)] == []
+    assert [name for name, _ in syntax_errors(Function(finalize="let = = 2"), engine)] == [
+        "finalize"
+    ]
+
+
 def test_a_path_is_no_module(play: Play) -> None:
     with pytest.raises(NodeConfigError, match="Enter an npm package"):
         play("function", {"libs": [{"var": "mine", "module": "../mine.js"}]}, {})

@@ -15,7 +15,6 @@ from typing import cast
 from vgd_kernel.engine.delivery.links import LINK_IN
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.world import World
-from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.planning.compile import (
     NodePlan,
@@ -40,6 +39,7 @@ from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry
 
 _MOVE_MATTERS = re.compile(r"function|inject|exec|link call|http req|mqtt|tcp|udp|websocket")

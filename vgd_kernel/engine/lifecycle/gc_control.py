@@ -9,8 +9,8 @@ from __future__ import annotations
 
 import asyncio
 import gc
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager, suppress
+from collections.abc import Callable
+from contextlib import suppress
 
 YOUNG_OBJECTS = 20_000
 """New containers that justify a collection. A burst creates millions of live ones, and scanning
@@ -30,18 +30,6 @@ FULL_EACH = 10
 
 SWEEP_EACH = 4
 """Flow replacements until frozen objects are collected too: 0.6 s with 25,000 nodes."""
-
-
-@contextmanager
-def without_collector() -> Iterator[None]:
-    """Pause the garbage collector, which would repeatedly scan a growing flow for nothing."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
 
 
 def trim_memory() -> None:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from vgd_kernel.features.backup.model import Backups
 from vgd_kernel.services.lazy_proxy import LazyProxy
@@ -11,9 +10,6 @@ from vgd_kernel.settings import (
     Settings,
     whole_environment,
 )
-
-if TYPE_CHECKING:
-    pass
 
 
 def services(settings: Settings) -> dict[type, object]:

@@ -7,19 +7,20 @@ import time
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
-from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
+from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python.environment import ENVIRONMENT_TYPE, build_progress
-from vgd_kernel.model.registry import installed
 from vgd_kernel.model.telemetry.faults import SOURCES_S, shown
 from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.request_values import environment_strings
+
+if TYPE_CHECKING:  # listing deployments needs neither the node API nor the engine
+    from vgd_kernel.engine.planning.differences import DeployKind
+    from vgd_kernel.features.deployments.rollouts.model import Rollout
 
 FOLLOW_EVERY_S = 0.5
 """A rollout is judged every second."""
@@ -84,6 +85,8 @@ class DeploymentCalls(BaseClient):
             device_secrets: Secrets by device name.
         """
         from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
+        from vgd_kernel.model.python.environment import ENVIRONMENT_TYPE
+        from vgd_kernel.model.registry import installed
 
         entries = with_own_secrets(self, entries)
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
@@ -126,6 +129,8 @@ class DeploymentCalls(BaseClient):
         grants: Mapping[str, Sequence[str]] | None = None,
     ) -> Json:
         """Return what a flow would access, and what would be blocked, if deployed this way."""
+        from vgd_kernel.model.registry import installed
+
         body: Json = {"flow": installed().pinned(entries), "sandbox": sandbox, "grants": grants}
         body |= {key: str(path) for key, path in (("source", source), ("folder", folder)) if path}
         return self._call("POST", url_path("deployments", name, "reach"), json=body)
@@ -231,6 +236,8 @@ class DeploymentCalls(BaseClient):
         Unless the timeout is 0, this also waits for sources that are still starting. They have
         their own timeout. So does the build of a Python environment; ``note`` gets its progress.
         """
+        from vgd_kernel.model.python.environment import build_progress
+
         timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         after, is_extended = 0, timeout_s <= 0

@@ -7,7 +7,6 @@ import pkgutil
 import sys
 from collections.abc import Collection, Iterable
 from functools import cache
-from importlib.metadata import entry_points
 from pathlib import Path
 
 from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_packages
@@ -15,6 +14,7 @@ from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.environment import declarations
+from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.registry import GROUP, Registry, has_type, installed
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.services.cluster.card import WorkerCard

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import sys
+from typing import TYPE_CHECKING
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.equipment import sandbox_site
@@ -14,7 +15,6 @@ from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.mesh.startup import is_wanted
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.deployments.trust import Trust
 from vgd_kernel.features.edge.tables.relay import TableRelay
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.environments.cache import Cache
@@ -33,6 +33,9 @@ from vgd_kernel.settings import (
     whole_environment,
 )
 
+if TYPE_CHECKING:
+    from vgd_kernel.features.deployments.trust import Trust
+
 WORKER_COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker")
 """Starts an embedded worker; ``-P`` keeps its working directory from hiding modules."""
 
@@ -48,6 +51,8 @@ def open_trust(settings: Settings) -> Trust | None:
     folder = identity_folder(settings)
     if not folder.exists():
         return None
+    from vgd_kernel.features.deployments.trust import Trust  # loads cryptography
+
     return Trust.open(folder, security_folder(settings) / "authority")
 
 

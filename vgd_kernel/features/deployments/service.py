@@ -705,20 +705,21 @@ class Deployments:
 
     # -- queries and messages ------------------------------------------------------------------
 
-    def all(self) -> list[dict[str, Any]]:
-        return [self.describe(name) for name in self._catalog]
+    def all(self, *, with_details: bool = True) -> list[dict[str, Any]]:
+        return [self.describe(name, with_details=with_details) for name in self._catalog]
 
     def is_wanted(self) -> bool:
         """Return whether any deployment should be running."""
         return any(self._catalog.get(name).row.desired == "running" for name in self._catalog)
 
-    def describe(self, name: str) -> dict[str, Any]:
+    def describe(self, name: str, *, with_details: bool = True) -> dict[str, Any]:
         """Return one deployment as JSON; raise `UnknownDeploymentError` if it does not exist."""
         spec = self._catalog.get(name)
         controller, http = self.controller, self.gateway.describe(name)
         waiting = controller.backlogs.faults(name)
         faults = [*http.faults, *waiting, *controller.table_faults(spec)]
-        described = describe_deployment(spec, controller.machine, controller.vitals, faults)
+        vitals = controller.vitals if with_details else None
+        described = describe_deployment(spec, controller.machine, vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}
         if WORKERS_START in described["reason"] and (problem := self.cluster.problem):
             for each in (described, *described["partitions"]):
@@ -734,7 +735,8 @@ class Deployments:
         if waiting and described["state"] != "running":
             reason = f"{described['reason'].rstrip('.')}. {waiting[0]}".removeprefix(". ")
             described["reason"] = described["condition"]["reason"] = reason
-        described |= {key: remark(name) for key, remark in self.remarks.items()}
+        remarks = self.remarks if with_details else {"rollout": self.rollouts.rollout}
+        described |= {key: remark(name) for key, remark in remarks.items()}
         return with_stopped_waves(described)
 
     def workers(self) -> dict[str, Any]:

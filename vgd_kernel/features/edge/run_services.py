@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.features.edge.table_model import EdgeTables
@@ -14,9 +13,6 @@ from vgd_kernel.settings import (
     state_folder,
     tables_file,
 )
-
-if TYPE_CHECKING:
-    pass
 
 
 def services(settings: Settings) -> dict[type, object]:

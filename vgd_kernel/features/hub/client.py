@@ -6,17 +6,19 @@ import base64
 import posixpath
 from collections.abc import Iterable, Mapping
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
 from vgd_kernel.features.hub.group_files import check_size
-from vgd_kernel.features.hub.sharing import Kind, Level
 from vgd_kernel.features.jobs.client import JobCalls
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.base_client import Json, url_path
 from vgd_kernel.services.server_discovery import local_servers, servers_with
 from vgd_kernel.system.paths import relative_path
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.hub.sharing import Kind, Level
 
 
 class HubCalls(JobCalls):

@@ -8,7 +8,6 @@ from http import HTTPStatus
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.jobs.model import ENDED
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
@@ -195,6 +194,8 @@ class JobCalls(BaseClient):
 
     def wait_run(self, job: str, run: str, *, timeout_s: Duration = 600.0) -> Json:
         """Wait until a run finishes or the timeout expires, and return the run."""
+        from vgd_kernel.features.jobs.model import ENDED
+
         timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s
         path = url_path("jobs", job, "runs", run)

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.deployments.replicas import copy_labels, partition_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.telemetry.readings import Json, process_samples, run_samples
-from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot
+from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot, fixed_labels
 from vgd_kernel.system.tasks import TaskSet
 
 if TYPE_CHECKING:
@@ -133,9 +133,9 @@ class ClusterSamples:
 
     def _of_deployments(self) -> Iterator[Sample]:
         machine = self._deployments.controller.machine
-        for deployment in self._deployments.all():
+        for deployment in self._deployments.all(with_details=False):
             name, state = deployment["name"], deployment["state"]
-            flow, item = {"flow": name}, machine.items.get(name)
+            flow, item = fixed_labels(flow=name), machine.items.get(name)
             copies = list(item.wanted()) if item is not None else []
             running = {copy.id for copy in copies if copy.phase in ("running", "updating")}
             yield Sample("vgd_flow_wanted", flow, int(deployment["desired"] == "running"))
@@ -149,13 +149,13 @@ class ClusterSamples:
             backlogs = self._deployments.controller.backlogs
             yield Sample("vgd_backlog_messages", flow, backlogs.waiting(name))
             yield Sample("vgd_backlog_lost_total", flow, backlogs.lost[name])
-            yield Sample("vgd_flow_state", {**flow, "state": state}, 1)
+            yield Sample("vgd_flow_state", fixed_labels(flow=name, state=state), 1)
             yield Sample("vgd_flow_revision", flow, deployment["revision"])
-            if (health := deployment["health"]["state"]) != "unknown":
+            if (health := self._deployments.rollouts.health(name)["state"]) != "unknown":
                 yield Sample("vgd_flow_healthy", flow, int(health == "healthy"))
             for copy in copies:
-                card, labels = machine.workers.get(copy.address), {**flow, "copy": copy.id}
-                placed = {**labels, "worker": card.name if card else copy.device}
+                card, labels = machine.workers.get(copy.address), fixed_labels(**flow, copy=copy.id)
+                placed = fixed_labels(**labels, worker=card.name if card else copy.device)
                 yield Sample("vgd_copy_up", placed, int(copy.id in running))
                 starts = copy.epoch - item.first_epoch if item is not None else 0
                 yield Sample("vgd_copy_starts_total", labels, starts)

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
 )
-
-if TYPE_CHECKING:
-    pass
 
 
 def services(settings: Settings) -> dict[type, object]:

@@ -11,7 +11,6 @@ from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any
 
-from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE, Span, TraceContext, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
@@ -35,8 +34,11 @@ def make_tracing(settings: TelemetrySettings, environment: Mapping[str, str]) ->
     """Return the configured service; a job's run continues its caller's trace."""
 
     def share_of(run: str) -> float:
-        is_traced = not settings.trace_flows or deployment_of(run) in settings.trace_flows
-        return settings.trace_share if is_traced else 0.0
+        if not settings.trace_flows:
+            return settings.trace_share
+        from vgd_kernel.features.deployments.replicas import deployment_of  # slow to import
+
+        return settings.trace_share if deployment_of(run) in settings.trace_flows else 0.0
 
     if not settings.trace_endpoint:
         return Tracing(share_of)
@@ -106,6 +108,8 @@ def _converter() -> Callable[[Span], Any]:
     from opentelemetry.trace import SpanContext, SpanKind, Status, StatusCode, TraceFlags
 
     scope, sampled = InstrumentationScope("visualgriddev"), TraceFlags(TraceFlags.SAMPLED)
+
+    from vgd_kernel.features.deployments.replicas import deployment_of
 
     @cache
     def resource(run: str) -> Resource:

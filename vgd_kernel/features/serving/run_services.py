@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from vgd_kernel.features.serving.model import Predictions
 from vgd_kernel.services.lazy_proxy import LazyProxy
@@ -11,9 +10,6 @@ from vgd_kernel.settings import (
     Settings,
     models_folder,
 )
-
-if TYPE_CHECKING:
-    pass
 
 
 def services(settings: Settings) -> dict[type, object]:

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable
-from importlib.metadata import entry_points
 from typing import Any, Literal
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.node import FindService
+from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.services import JavaScriptFactory
 
 SERVICES_GROUP = "vgd.services"
@@ -28,8 +28,9 @@ def engine_for(service: FindService, protocol: type[Any]) -> Any:
 
 def process_engine(protocol: type[Any]) -> Any:
     """Return a JavaScript engine for code that belongs to no run."""
-    for point in entry_points(group=SERVICES_GROUP, name="builtin"):
-        return point.load()()[protocol]
+    for point in entry_points(group=SERVICES_GROUP):
+        if point.name == "builtin":
+            return point.load()()[protocol]
     raise PlatformError("No JavaScript engine is registered. Reinstall visualgriddev.")
 
 

@@ -4,20 +4,41 @@ from __future__ import annotations
 
 import contextlib
 import sys
-from functools import cache
+from functools import cache, lru_cache
 from importlib import import_module
 from importlib.util import find_spec
+from pathlib import Path
 from threading import Event, Thread, current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.model.python.garbage import without_collector
 
 if TYPE_CHECKING:
+    from importlib.metadata import EntryPoint
+
     from vgd_kernel.model.node import NodeSpec
 
 
 _IMAGE = "_vgd_image"
 """A module that only the container images have; ``assemble.sh`` writes it."""
+
+
+def entry_points(group: str) -> list[EntryPoint]:
+    """Return a group's entry points. All packages are read again only if a folder has changed."""
+    versions = []
+    for folder in sys.path:
+        with contextlib.suppress(OSError):
+            versions.append((folder, Path(folder).stat().st_mtime_ns))
+    return [point for point in _entry_points(*versions) if point.group == group]
+
+
+@lru_cache(maxsize=1)
+def _entry_points(*_versions: object) -> list[EntryPoint]:
+    from importlib.metadata import entry_points
+
+    points = entry_points()
+    return [point for group in points.groups for point in points.select(group=group)]
 
 
 def is_image() -> bool:
@@ -127,5 +148,5 @@ def load_on_lasting_thread(name: str) -> None:
 
 
 def _load(name: str) -> None:
-    with contextlib.suppress(ImportError):  # the code that uses it reports the error
+    with contextlib.suppress(ImportError), without_collector():  # its user reports the error
         import_module(name)

@@ -26,11 +26,11 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache
-from importlib.metadata import entry_points
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.python.libraries import entry_points
 
 HookName = Literal[
     "onSend", "preRoute", "preDeliver", "postDeliver", "onReceive", "postReceive", "onComplete"

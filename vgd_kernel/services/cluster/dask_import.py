@@ -3,19 +3,42 @@
 from __future__ import annotations
 
 import logging
+from functools import wraps
 from types import ModuleType
+from typing import Any
 
-from vgd_kernel.engine.lifecycle.gc_control import without_collector
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.system import patches
 
 QUIET = {
     "distributed": {
         "worker": {"profile": {"enabled": False}},
-        "admin": {"tick": {"interval": "500ms"}, "system-monitor": {"interval": "2s"}},
+        "admin": {"tick": {"interval": "1s", "cycle": "5s"}, "system-monitor": {"interval": "5s"}},
     }
 }
 """Defaults for a mostly idle worker: no sampling profiler, and slower ticks. An idle worker uses
 0.5 % of a core instead of 2.5 %. The user's own Dask configuration takes precedence."""
+
+IDLE_S = 3.0
+"""The interval of heartbeats and idle checks in a scheduler without tasks; Dask's are 0.5 s at
+most. Lost workers are detected by their connections."""
+
+
+def quiet_scheduler(distributed: Any, **options: Any) -> Any:
+    """Return a Dask scheduler that does little while it has no tasks."""
+
+    class Scheduler(distributed.Scheduler):  # type: ignore[misc]  # distributed has no types
+        @wraps(distributed.Scheduler.heartbeat_worker)  # Dask inspects the signature
+        def heartbeat_worker(self, *arguments: Any, **metrics: Any) -> Any:
+            answer = super().heartbeat_worker(*arguments, **metrics)
+            if not self.tasks and "heartbeat-interval" in answer:
+                answer["heartbeat-interval"] = max(answer["heartbeat-interval"], IDLE_S)
+            return answer
+
+    scheduler = Scheduler(**options)
+    for name in scheduler.periodic_callbacks.keys() & {"idle-timeout", "no-workers-timeout"}:
+        scheduler.periodic_callbacks[name].callback_time = 1000 * IDLE_S
+    return scheduler
 
 
 def import_distributed(

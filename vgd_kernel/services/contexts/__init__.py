@@ -13,13 +13,13 @@ if TYPE_CHECKING:
 
 export_lazily(
     __name__,
-    ContextSettings="config",
-    ContextStoreSettings="config",
-    LocalFiles="local_files",
-    FilePersister="persistence",
-    StatePersister="persistence",
-    SqliteStore="sqlite_store",
-    ContextStores="stores",
+    {
+        "config": "ContextSettings ContextStoreSettings",
+        "local_files": "LocalFiles",
+        "persistence": "FilePersister StatePersister",
+        "sqlite_store": "SqliteStore",
+        "stores": "ContextStores",
+    },
 )
 
 __all__ = (

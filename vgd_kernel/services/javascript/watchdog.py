@@ -13,7 +13,7 @@ from typing import Protocol
 _CHECK_S = 0.05
 """The check interval; a cancellation that a starting call missed is also repeated."""
 
-_QUIET_S = 10.0
+_QUIET_S = 0.5
 """After how long without a call the thread sleeps."""
 
 

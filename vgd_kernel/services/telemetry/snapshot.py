@@ -6,7 +6,7 @@ import math
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 from typing import NamedTuple
 
 from vgd_kernel.services.telemetry.metrics import is_counter
@@ -24,6 +24,12 @@ class FixedLabels(dict[str, str]):
     @cached_property
     def pairs(self) -> Pairs:
         return frozenset(pair for pair in self.items() if pair[1])
+
+
+@lru_cache(maxsize=32_768)
+def fixed_labels(**labels: str) -> FixedLabels:
+    """Return the same object in every round, so that its key is built and hashed only once."""
+    return FixedLabels(labels)
 
 
 def pairs_of(labels: Mapping[str, str]) -> Pairs:
@@ -104,14 +110,17 @@ class _Index:
 
     def select(self, name: str, labels: Mapping[str, str]) -> list[Sample]:
         candidates = self._samples.get(name, [])
-        if owner := next((label for label in self._OWNERS if label in labels), ""):
+        if owner := next(filter(labels.__contains__, self._OWNERS), ""):
             if (groups := self._groups.get((name, owner))) is None:
                 groups = {}
                 for sample in candidates:
                     groups.setdefault(sample.labels.get(owner), []).append(sample)
                 self._groups[name, owner] = groups
             candidates = groups.get(labels[owner], [])
-        return [sample for sample in candidates if labels.items() <= sample.labels.items()]
+        if not candidates or len(labels) == bool(owner):
+            return [*candidates]
+        required = labels.items()
+        return [sample for sample in candidates if required <= sample.labels.items()]
 
 
 def quantile(share: float, buckets: Mapping[float, float]) -> float | None:

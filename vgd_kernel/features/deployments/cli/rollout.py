@@ -12,12 +12,8 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.formatting import figure_texts, follow, percent, url_lines
-from vgd_kernel.features.deployments.rollouts.model import (
-    DEFAULT_ROLLOUT,
-    STRATEGIES,
-    Aspect,
-    Rollout,
-)
+from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
+from vgd_kernel.features.deployments.rollouts.model import STRATEGIES, Aspect, Rollout
 from vgd_kernel.model.telemetry.faults import shown
 
 if TYPE_CHECKING:

@@ -131,6 +131,8 @@ class DaskCluster:
             self._directory = DaskDirectory(
                 self.scheduler, every_s=self._settings.look_every_s, identity=identity
             )
+            if self._embedded is not None:
+                self._directory.ask_directly = self._embedded.identity
             sightings = CardMerger(on_cards)
             async with (
                 self._enrollment() as join_port,

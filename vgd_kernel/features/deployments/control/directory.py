@@ -51,6 +51,7 @@ class DaskDirectory:
         self._refusals: list[tuple[WorkerCard, str]] = []
         self.problem = ""
         self.dashboard = ""
+        self.ask_directly: Callable[[], dict[str, Any] | None] = lambda: None  # in this process
 
     def report_refusal(self, card: WorkerCard, reason: str) -> None:
         """Have a worker log why the server refuses it."""
@@ -71,7 +72,7 @@ class DaskDirectory:
             while True:
                 try:
                     async with asyncio.timeout(5):
-                        identity = await scheduler.identity()
+                        identity = (own := self.ask_directly()) or await scheduler.identity()
                 except (OSError, TimeoutError) as error:
                     if not self.problem:
                         logger.warning("No scheduler at %s: %s", self._scheduler, error)
@@ -83,7 +84,7 @@ class DaskDirectory:
                     )
                 else:
                     self.problem = ""
-                    self.dashboard = dashboard_of(self._scheduler, identity)
+                    self.dashboard = "" if own else dashboard_of(self._scheduler, identity)
                     on_cards(read_cards(identity))
                     refusals, self._refusals = self._refusals, []
                     await asyncio.gather(*(_log_refusal(scheduler, identity, *r) for r in refusals))

@@ -26,7 +26,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
-from vgd_kernel.services.cluster.dask_import import import_distributed
+from vgd_kernel.services.cluster.dask_import import import_distributed, quiet_scheduler
 from vgd_kernel.system.files import read_json_object, write_atomic
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.process import Process, last_lines, runs, start
@@ -134,6 +134,10 @@ class EmbeddedCluster:
         self._stop_surplus()
         return str(self._scheduler.address)
 
+    def identity(self) -> dict[str, Any] | None:
+        """Return what the scheduler would answer about its workers; None once it has stopped."""
+        return self._scheduler.identity() if self._scheduler.status.name == "running" else None
+
     async def open_dashboard(self) -> str:
         """Return the dashboard's base URL; see `Dashboard.open`."""
         await wait_for_event(self._may_spawn, START_LIMIT_S)
@@ -183,7 +187,8 @@ class EmbeddedCluster:
             options = {"protocol": "tls", "security": dask_security(self._trust.identity)}
         fixed = self._settings.scheduler_port
         for candidate in [fixed] if fixed else dict.fromkeys((port, 0)):
-            scheduler = distributed.Scheduler(
+            scheduler = quiet_scheduler(
+                distributed,
                 host=self._settings.listen,
                 port=candidate,
                 **options,

@@ -23,10 +23,10 @@ Json = dict[str, Any]
 def describe_deployment(
     spec: DeploymentSpec,
     machine: PlacementMachine,
-    vitals: Mapping[str, Vitals],
+    vitals: Mapping[str, Vitals] | None,
     faults: Iterable[Fault] = (),
 ) -> Json:
-    """Return a deployment with its partitions.
+    """Return a deployment with its partitions; without them if ``vitals`` is None.
 
     ``vitals`` is keyed by worker address. ``faults`` are server-side, such as a route conflict.
     """
@@ -75,7 +75,7 @@ def describe_deployment(
         "created": row.created,
         "updated": row.updated,
         "problems": list(problems.values()),
-        "partitions": [_partition(copy, machine, vitals) for copy in copies],
+        "partitions": [] if vitals is None else [_partition(it, machine, vitals) for it in copies],
     } | group
 
 
@@ -120,7 +120,7 @@ def describe_devices(item: ReplicaSet, values: DeviceValues) -> list[Json]:
 
 def _partition(copy: Copy, machine: PlacementMachine, vitals: Mapping[str, Vitals]) -> Json:
     card = machine.workers.get(copy.address)
-    of_worker = vitals.get(copy.address, Vitals())
+    of_worker = vitals.get(copy.address) or Vitals()
     condition = condition_of(_state(copy.phase), copy.reason, [copy], busy=machine.busy)
     return {
         "name": partition_of(copy.id),

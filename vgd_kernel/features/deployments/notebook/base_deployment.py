@@ -19,7 +19,8 @@ from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.features.deployments.cli.formatting import follow, url_lines
 from vgd_kernel.features.deployments.notebook.displays import History, Promotion, draw, part_name
 from vgd_kernel.features.deployments.planner import WORKERS_START
-from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
+from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError

@@ -17,7 +17,7 @@ from urllib.parse import quote
 from weakref import WeakValueDictionary
 
 from vgd_kernel.features.deployments.notebook.copies import deployments_of, made_from, restart_kind
-from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT
+from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
 from vgd_kernel.model.flow import Change
 from vgd_kernel.model.telemetry.faults import shown

@@ -11,7 +11,8 @@ from vgd_kernel.cli.options import read_labels
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.features.deployments.rollouts.model import DEFAULT_ROLLOUT, Rollout
+from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
+from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.context_stores import REPLICATED, is_declared

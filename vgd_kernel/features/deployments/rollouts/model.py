@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from itertools import pairwise
-from typing import Annotated, Any, Literal, Self, cast
+from typing import Annotated, Any, Literal, Self
 
 from pydantic import BaseModel, ConfigDict, Field, model_validator
 
@@ -38,10 +38,6 @@ _DEFAULTS: Mapping[str, Mapping[str, Any]] = {
 
 Rollout = Strategy | Mapping[str, Any]
 """A `RolloutPlan` as a user writes it: the strategy alone, or the fields."""
-
-DEFAULT_ROLLOUT = cast("Rollout", b"at-once".decode())
-"""The default of ``rollout`` arguments: waves on a group of devices, otherwise ``at-once``. It
-equals the published default, but ``is`` distinguishes it from an explicit choice."""
 
 
 class RolloutPlan(BaseModel):

@@ -52,6 +52,9 @@ if TYPE_CHECKING:
 POLL_S = 1.0
 """How often a rollout is judged."""
 
+SWEEP_EVERY = 5
+"""Polls between two looks at a deployment that is up; its replicas report their changes at once."""
+
 BASELINE_S = 2.0
 """The latency of a revision that is about to be replaced in place is measured this long."""
 
@@ -274,13 +277,15 @@ class Rollouts:
 
     async def run(self) -> None:
         """Monitor deployments and step their rollouts, until canceled."""
-        tasks, written_s = TaskSet("rollouts"), time.monotonic()
+        tasks, written_s, polls = TaskSet("rollouts"), time.monotonic(), 0
         try:
             while True:
                 await asyncio.sleep(POLL_S)
+                is_sweep = (polls := polls + 1) % SWEEP_EVERY == 0
                 for outcome in self._history.newest():
-                    self.notice(outcome.flow)
                     monitor = self._monitor(outcome.flow)
+                    if is_sweep or outcome.course or not self._history.is_up(outcome.flow):
+                        self.notice(outcome.flow)
                     if not monitor.is_busy and (outcome.course or self._is_due(outcome)):
                         monitor.is_busy = True
                         tasks.spawn(self._poll(outcome))

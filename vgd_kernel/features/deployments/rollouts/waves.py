@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from pydantic import BaseModel, Field
+from pydantic import BaseModel, ConfigDict, Field
 
 SHARES = (1, 10, 50)
 """Percentages of the devices that have the change after each wave; a last wave takes the rest."""
@@ -56,6 +56,8 @@ class Waves(BaseModel):
         outage_s: How long too many of them have been offline.
         obstacle: What the wave is waiting for.
     """
+
+    model_config = ConfigDict(defer_build=True)
 
     shares: tuple[int, ...] = SHARES
     soak_s: float = 0.0

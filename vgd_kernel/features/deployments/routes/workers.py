@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from typing import TYPE_CHECKING
 
 from pydantic import Field
 from vgd_server.access import allowed
@@ -12,8 +13,9 @@ from vgd_server.base import Body, VGDHandler
 from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.services.security.authority import Authority
-from vgd_kernel.services.security.certificates import to_pem
+
+if TYPE_CHECKING:  # a server without certificates does not load their library
+    from vgd_kernel.services.security.authority import Authority
 
 
 class WorkersHandler(VGDHandler):
@@ -96,6 +98,8 @@ def _valid_workers(authority: Authority) -> set[str]:
 
 
 def _describe(authority: Authority) -> dict[str, object]:
+    from vgd_kernel.services.security.certificates import to_pem
+
     return {
         "authority": to_pem(authority.certificate).decode(),
         "revoked": authority.revoked.decode(),

@@ -95,6 +95,7 @@ class FlowHost:
         self._environment = environment
         self._home = home
         self.check_lease: Callable[[], None] = lambda: None
+        self._is_holding = False
         self._check_due_s = 0.0
         self._thread = threading.get_ident()
         self.activity = Activity("" if home is None else digest(str(home.folder)))
@@ -428,7 +429,8 @@ class FlowHost:
     def hold(self, free: Collection[str], *, on: bool) -> None:
         """Pause or resume all single-instance flows, except those in ``free``."""
         self._check_due_s = time.monotonic() + 2 * LEASE_CHECK_S
-        for name, flow in self._flows.items():
+        was_on, self._is_holding = self._is_holding, on
+        for name, flow in self._flows.items() if on or was_on else ():
             flow.hold(on=on and name not in free and flow.order.when_alone == "once")
 
     def _mark(self, replica: str) -> None:

@@ -23,7 +23,7 @@ from dataclasses import replace
 from functools import partial
 from importlib.metadata import version
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from vgd_kernel.feature import parts
 from vgd_kernel.features.deployments.card_file import write_card
@@ -62,9 +62,6 @@ from vgd_kernel.system.host import CAN_FORK
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.signals import on_stop_request
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
-
-if TYPE_CHECKING:
-    pass
 
 ADDRESS_CHECK_S = 1.0
 """How often an offline worker checks whether its address has changed."""

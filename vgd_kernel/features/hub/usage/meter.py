@@ -168,7 +168,7 @@ class Meter:
             for name, rate in names.items():
                 use = reading.flows["deployment", name]
                 use.is_active, use.workers = True, use.workers + 1
-                use.neighbours |= names.keys() - {name}
+                use.sharing.append(names)
                 use.memory += memory / len(names)
                 own = rate * min(1.0, cores / in_nodes) if in_nodes else 0.0
                 use.cpu += own + max(0.0, cores - in_nodes) / len(names)

@@ -11,8 +11,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import Literal
 
 from vgd_kernel.features.hub.usage.limits import Limits, amount_text
@@ -45,7 +46,7 @@ class Use:
         limits: The effective limits.
         is_active: Whether it is running, and so can be stopped.
         is_changing: Whether a rollout is running two of its revisions.
-        neighbours: The deployments that share a worker, and so its memory, with it.
+        sharing: The names of all deployments on each of its workers, which share that memory.
     """
 
     kind: Kind
@@ -58,7 +59,7 @@ class Use:
     disk: float = 0
     is_active: bool = False
     is_changing: bool = False
-    neighbours: set[str] = field(default_factory=set)
+    sharing: list[Iterable[str]] = field(default_factory=list)
 
     def is_over(self, resource: str, share: float = 1.0) -> bool:
         """Return whether the usage exceeds ``share`` times the limit."""
@@ -70,8 +71,8 @@ class Use:
         use, limit = (amount_text(resource, getattr(of, resource)) for of in (self, self.limits))
         unit = {"memory": "of memory", "disk": "of disk", "cpu": "cores", "workers": "workers"}
         seen = f"uses {use} {unit[resource]}" if resource in unit else f"runs {use} at once"
-        if resource == "memory" and self.neighbours:
-            seen += f" (its share of a worker with {', '.join(sorted(self.neighbours))})"
+        if resource == "memory" and (others := {*chain(*self.sharing)} - {self.name}):
+            seen += f" (its share of a worker with {', '.join(sorted(others))})"
         who = f"the {self.kind} {self.name}" if self.name else "this server"
         return (
             f"{who} {seen}, and its limit is {limit}. {_ADVICE[resource]}, or ask for a higher "

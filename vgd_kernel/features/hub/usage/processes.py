@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-from collections import defaultdict
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass
 
@@ -25,22 +24,16 @@ class ProcessTree:
 
 
 def process_trees(pids: Collection[int]) -> dict[int, ProcessTree]:
-    if not pids:
-        return {}
-    children: defaultdict[int, list[psutil.Process]] = defaultdict(list)
-    heads = []
-    for process in psutil.process_iter():
-        with contextlib.suppress(psutil.Error):
-            children[process.ppid()].append(process)
-            heads += [process] if process.pid in pids else []
     measured = {}
-    for head in heads:
-        members, memory_bytes = [head], 0
+    for pid in pids:
+        try:
+            members, memory_bytes = [head := psutil.Process(pid), *head.children(recursive=True)], 0
+        except psutil.Error:
+            continue
         for member in members:
-            members += children.pop(member.pid, ())
             with contextlib.suppress(psutil.Error):
                 memory_bytes += member.memory_info().rss
-        measured[head.pid] = ProcessTree(tuple(members), cpu_seconds(members), memory_bytes)
+        measured[pid] = ProcessTree(tuple(members), cpu_seconds(members), memory_bytes)
     return measured
 
 

@@ -9,7 +9,7 @@ import logging
 import secrets
 from typing import Any, Literal
 
-from vgd_kernel.engine.lifecycle.gc_control import collector, without_collector
+from vgd_kernel.engine.lifecycle.gc_control import collector
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, empty_answer, json_answer
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
@@ -20,6 +20,7 @@ from vgd_kernel.features.nodered.runtime.single_flow import (
     read_flow,
     remove_flow,
 )
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.network.responses import Answer
 
 _KINDS: dict[str, DeployKind] = {"full": "full", "flows": "flows", "nodes": "nodes"}

@@ -153,6 +153,8 @@ def _spawn_early(arguments: argparse.Namespace) -> list[PrestartedServer]:
 
 async def _serve(arguments: argparse.Namespace, waiting: list[PrestartedServer]) -> None:
     from vgd_kernel.engine.lifecycle.gc_control import collector
+
+    collector.freeze()  # starting creates many objects and little garbage
     from vgd_kernel.features.nodered.admin.diagnostics import runtime_samples
     from vgd_kernel.features.nodered.flows_file import open_runtime
     from vgd_kernel.features.nodered.runtime import RuntimeFiles

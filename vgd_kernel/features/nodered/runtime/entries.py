@@ -7,9 +7,9 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.engine.lifecycle.gc_control import without_collector
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.json_text import read_json
 
 logger = logging.getLogger(__name__)

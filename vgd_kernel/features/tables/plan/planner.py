@@ -17,6 +17,7 @@ from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
+from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.address_space import address_limit_bytes
 from vgd_kernel.system.live_files import first_bytes
@@ -65,7 +66,8 @@ class LazyPlanner:
             except OutOfMemoryError:
                 raise OutOfMemoryError("the files cannot be streamed", reason) from None
             return reason
-        from vgd_kernel.features.tables.plan import chain, sources
+        with without_collector():
+            from vgd_kernel.features.tables.plan import chain, sources
 
         self._busy.append(run_id := platform(ctx).run_id)
         try:

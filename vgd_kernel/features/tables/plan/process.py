@@ -53,6 +53,7 @@ class _QueryProcess:
         command = [sys.executable, "-P", str(Path(__file__).with_name("child.py"))]
         budget = {
             "POLARS_OOC_MEMORY_BUDGET_MB": str(max(1, int(room_bytes / 2e6))),
+            "OPENBLAS_NUM_THREADS": "1",  # formulas import NumPy, whose unused threads spin
             "POLARS_JOIN_SAMPLE_LIMIT": "500000",  # rows held before a join starts; else 10 million
             "POLARS_MAX_HOT_TABLE_SIZE": "262144",  # the rows of further groups are held
             "POLARS_ROW_GROUP_PREFETCH_SIZE": str(2 * pl.thread_pool_size()),

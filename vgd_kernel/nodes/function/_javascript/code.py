@@ -5,9 +5,11 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Iterator, Mapping, Sequence
+from contextlib import suppress
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
+from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError, VgdError
 from vgd_kernel.model.js.libraries import engine_for
 from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES, Sidecars
 from vgd_kernel.model.node import FindService
@@ -147,8 +149,23 @@ def problems(config: Function, service: FindService) -> Iterator[tuple[str, Exce
         yield "libs", error
 
 
+_COMPILE = "(async () => {}).constructor"
+"""Parses a body on its own, so that no code can declare anything in the isolate."""
+
+
+@lru_cache(maxsize=1)
+def _parser(engine: JavaScriptFactory) -> JavaScript:
+    """Return an isolate that stays open, because creating one takes longer than a check."""
+    return engine.isolate("syntax")
+
+
 def syntax_errors(config: Function, engine: JavaScriptFactory) -> Iterator[tuple[str, Exception]]:
     """Yield (field, error) for each code field that does not parse."""
+    with suppress(VgdError):  # a new isolate finds the field and the line
+        bodies = json.dumps([getattr(config, name) for name in CODES])
+        parser = _parser(engine)  # type: ignore[arg-type]  # a service is hashable
+        parser.evaluate(f"{bodies}.forEach(body => {_COMPILE}('msg', 'node', body)); 0")
+        return
     try:
         isolate = engine.isolate("examine")
     except PlatformError:  # reported when the node starts
