@@ -83,6 +83,10 @@ _COPY_SKIPPED = (
     "Skipped a message whose ID was written before. It may be a copy from another branch that "
     "merges before this node. To write every copy, wire each branch directly to this node."
 )
+_BY_VALUES = (
+    "Branches merge before this node, so Exactly once compares values too: a redelivered message "
+    "with other values, such as a new timestamp, is written again. Wire each branch directly here."
+)
 _LOCAL_TIME = (
     'Column "{name}" has no time zone, so "{type}" takes it as this machine\'s local time, and may '
     "shift it to UTC. To send its clock time, CAST it AS TEXT (in MariaDB, AS CHAR)."
@@ -438,6 +442,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
     database = attempts.database
     if database.read_only and database.engine == "server" and _SETS.search(node.setup):
         ctx.log(_SETS_NOTHING, level="warn")
+    if needs_content := node.exactly_once and ids_of.may_get_copies and ids_of.has_fork:
+        ctx.log(_BY_VALUES, level="warn")
     connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
@@ -476,7 +482,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             for msg in msgs:
                 payload = await typed_payload(ctx, msg, sql, database, connection)
                 values.append(Arguments(msg.get("params", payload), payload, bool(inputs)))
-            contents = await attempts.digests(values) if ids_of.needs_content(node) else repeat("")
+            contents = await attempts.digests(values) if needs_content else repeat("")
             ids = list(map(ids_of.next, msgs, contents)) if node.exactly_once else []
             ids = await attempts.before(connection, values, ids)
         results = await connection.run(sql, values, ids)
@@ -587,15 +593,11 @@ class WriteIds:
         return self._is_deployed and self._has_merge
 
     @cached_property
-    def _has_fork(self) -> bool:
+    def has_fork(self) -> bool:
         """Whether an output leads to the node by several wires, so that copies are the rule."""
         upstream = self._ctx.upstream()
         ports = [(id, port) for id, x in upstream.items() for port, to in x.wires if to in upstream]
         return len(set(ports)) < len(ports)
-
-    def needs_content(self, node: Sql) -> bool:
-        """Return whether only their values tell the copies of a message apart."""
-        return node.exactly_once and self.may_get_copies and self._has_fork
 
     def next(self, msg: Message, content: str) -> str:
         ctx, id = self._ctx, msg.get("_msgid")
