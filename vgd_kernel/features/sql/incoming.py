@@ -29,7 +29,7 @@ TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
 WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
 SHARED_KEYS = (
     'The objects in column "{}" have different keys, and DuckDB gives each all of them, as NULL. '
-    "To keep them, write them to a JSON column with Write to table or placeholders."
+    "To keep them, create a JSON column first, and fill it with Write to table or placeholders."
 )
 _KEEP_TIME = 'Store it as TIMESTAMP, or keep only the day with "dates and text".'
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'

@@ -542,7 +542,7 @@ class ServerDriver:
         text, address = _one_line(error.orig), self._database.address
         if error.connection_invalidated:
             if self._is_mysql:
-                text += " The statement may exceed the server's max_allowed_packet."
+                text += " If the statement is large, check max_allowed_packet."
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
         is_refusal = "FATAL" in text or any(f"(error {code})" in text for code in _MYSQL_REFUSALS)
         return SqlError(

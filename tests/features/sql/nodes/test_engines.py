@@ -754,7 +754,7 @@ def test_a_retry_knows_what_other_nodes_have_changed_again(
             run.wait(30)
     assert [row["id"] for row in desk.rows()] == stored
     assert warning in warning_of(tmp_path)
-    assert bool(warning) == ('"second"' in warning_of(tmp_path))
+    assert bool(warning) == ('"plant.db (second)"' in warning_of(tmp_path))
 
 
 @only(MARIADB)
