@@ -264,6 +264,13 @@ def _with_none(table: pd.DataFrame) -> pd.DataFrame:
     return table.assign(**{name: table[name].where(table[name].notna(), None) for name in names})
 
 
+def _with_short_fractions(table: pd.DataFrame) -> pd.DataFrame:
+    """Give floats that have become text the tolerance of other floats."""
+    names = [name for name in table if isinstance(table[name].dtype, pd.StringDtype)]
+    pattern = r"^(-?\d+\.\d{13})\d+$"
+    return table.assign(**{x: table[x].str.replace(pattern, r"\1", regex=True) for x in names})
+
+
 def assert_as_reference(
     result: lowering.Collected, table: pd.DataFrame, links: Sequence[Link]
 ) -> None:
@@ -275,9 +282,8 @@ def assert_as_reference(
     if pd.__version__.startswith("2."):  # an object column without values is not known to be text
         texts = result.frame.select_dtypes("string")
         table = table.astype({name: "string" for name in texts if not table[name].count()})
-    pd.testing.assert_frame_equal(
-        _with_none(result.frame), _with_none(table), rtol=1e-13, atol=1e-13
-    )
+    frames = (_with_none(_with_short_fractions(each)) for each in (result.frame, table))
+    pd.testing.assert_frame_equal(next(frames), next(frames), rtol=1e-13, atol=1e-13)
     exact = [name for name in table if table[name].dtype.kind in "iu"]
     pd.testing.assert_frame_equal(result.frame[exact], table[exact], check_exact=True)
     ours, theirs = (

@@ -56,8 +56,9 @@ def group(pick):
         ("distinct", "count(DISTINCT n)"), ("max", "max(n)"),
     ])  # fmt: skip
     of_price, sql_price = pick([
-        ("sum", "coalesce(sum(price), 0)"), ("mean", "avg(price)"), ("median", "median(price)"),
-        ("std", "stddev(price)"), ("quantile", "quantile_cont(price, 0.75)"),
+        ("sum", "coalesce(sum(price), 0)"), ("mean", "avg(price)"),
+        ("median", "median(price::DOUBLE)"),  # DuckDB would cut it to the scale of a decimal
+        ("std", "stddev(price)"), ("quantile", "quantile_cont(price::DOUBLE, 0.75)"),
     ])  # fmt: skip
     summaries = [
         {"function": function, "column": name, "name": name, "fraction": 0.75}

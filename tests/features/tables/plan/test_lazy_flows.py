@@ -415,22 +415,42 @@ def test_a_pin_and_a_call_get_a_dataframe():
         )
 
 
+def write_200_parts():
+    """Write 50 million rows, and return the sum of their column n."""
+    part = pd.concat([SALES] * 9, ignore_index=True).head(250_000)
+    part.to_parquet("0.part.parquet")
+    for number in range(1, 200):
+        Path(f"{number}.part.parquet").hardlink_to("0.part.parquet")
+    return 200 * part["n"].sum()
+
+
 @pytest.mark.long
 def test_50_million_rows_in_200_files_are_summed_within_1_gb(monkeypatch):
     monkeypatch.syspath_prepend(Path(__file__).parents[3] / "bench")
-    from tables.command import cap_rows
+    from tables.measuring import peak_memory
 
-    _, memory = cap_rows(Path.cwd(), 50_000_000)  # it checks the sums
-    assert 0 < memory.value < 1000
+    total, peaks_mb = write_200_parts(), []
+    script = """
+from vgd_kernel import Flow, col
+flow = Flow("large")
+flow.read_table("*.part.parquet").group_rows("city", n=col("n").sum()).debug()
+with flow.run() as run:
+    assert run.wait(200) and run.values(), run.logs()
+    print(run.values()[0]["n"].sum())
+"""
+    monkeypatch.setenv("VGD_TABLE_MEMORY_MB", "1000")
+    with (
+        subprocess.Popen([sys.executable, "-c", script], stdout=subprocess.PIPE) as process,
+        peak_memory(process.pid, peaks_mb),
+    ):
+        assert int(process.communicate()[0]) == total
+    assert 0 < peaks_mb[0] < 1000
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("option", ["-v", "-d"])
 def test_50_million_rows_are_joined_and_summed_under_a_ulimit_of_1_gb(option):
-    part = pd.concat([SALES] * 9, ignore_index=True).head(250_000)
-    part.to_parquet("0.part.parquet")
-    for number in range(1, 200):
-        Path(f"{number}.part.parquet").hardlink_to("0.part.parquet")
+    total = write_200_parts()
     Path("cities.csv").write_text("city,land\nOslo,Norway\nRome,Italy\nBern,Switzerland\n")
     script = """
 from vgd_kernel import Flow
@@ -444,7 +464,7 @@ with flow.run() as run:
     print(run.values()[0]["n_sum"].sum())
 """
     command = ["sh", "-c", f'ulimit {option} 1000000; exec "$@"', "-", sys.executable, "-c", script]
-    assert int(subprocess.check_output(command)) == 200 * part["n"].sum()
+    assert int(subprocess.check_output(command)) == total
 
 
 @pytest.mark.parametrize(

@@ -59,6 +59,8 @@ _FILLS = {
 }
 """The pandas methods of the actions that fill cells from other rows."""
 
+BECAME_FLOATS = "became floats because it has empty cells"
+
 _DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
 
 
@@ -283,10 +285,8 @@ def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> s
     if column.dtype.kind in "fm" or is_spared:
         return code
     if is_whole and not is_chosen:
-        table.warn(
-            f'Column "{name}" became floats because it has empty cells. To get floats from every '
-            "table, choose the columns to fill."
-        )
+        advice = "To get floats from every table, choose the columns to fill."
+        table.warn(f'Column "{name}" {BECAME_FLOATS}. {advice}')
     if is_rounded:
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
-from vgd_kernel.features.tables.nodes.clean_table import CleanTable
+from vgd_kernel.features.tables.nodes.clean_table import BECAME_FLOATS, CleanTable
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, make_probe
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator
 from vgd_kernel.features.tables.plan.lowering.ordering import may_be_number
@@ -65,7 +65,7 @@ def _finding_gaps(step: TableStep, source: Query, code: str) -> Query:
         evidence.gaps.update(name for name in names if evidence.counts[name])
         if floats - evidence.gaps:
             raise NotLowered("An integer column has no empty cells, so it must not become floats.")
-        return []
+        return [text for text in step.apply(probe)[1] if BECAME_FLOATS in text] if floats else []
 
     check = Check(lambda table, _: table.select(counts), judge)
     return Query(lambda table: table, [source], reads=frozenset(names), checks=[check])
