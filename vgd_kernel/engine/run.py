@@ -442,6 +442,8 @@ class Run:
             msg["_msgid"] = self._new_id()
         if self.tracer.is_on:
             self.tracer.offer(node, msg)
+        if not node.extra:  # the message may switch a debug node on
+            self._starter.hosts.watching_changed()
         node.extra += 1
         node.inbox.deliver(msg)
         if node.on_given is not None:

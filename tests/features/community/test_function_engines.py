@@ -12,6 +12,7 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
+from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.contexts import context_questions
 
@@ -242,6 +243,18 @@ async def test_a_function_gets_a_new_copy_of_a_json_variable(make_palette):
     ]
     async with make_palette().run(entries) as flow:
         assert [(await flow.ask("f"))[0]["payload"] for _ in range(2)] == [1, 1]
+
+
+@pytest.mark.asyncio
+async def test_a_debug_node_that_is_off_counts_and_can_be_switched_on(make_palette):
+    getter = "return {get payload() { flow.set('reads', -~flow.get('reads')) }}"
+    quiet = {"id": "quiet", "type": "debug", "active": False}
+    entries = [FUNCTION | {"func": getter, "wires": [["quiet"]]}, quiet]
+    async with make_palette().run(entries) as flow:
+        assert (await flow.ask("f"), flow.run.contexts.read("t")) == ([], {})  # nothing crossed
+        assert flow.run._world.nodes["f"].sent == (1,)
+        flow.run.send("quiet", {TOGGLE: True})
+        assert len(await flow.ask("f")) == 1
 
 
 @pytest.mark.asyncio

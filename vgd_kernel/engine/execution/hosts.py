@@ -223,6 +223,16 @@ class Hosts:
                     Interest.STEPS if is_stepping else self._interest(port, wires)
                 )
         heard = [id for id in ports if reports.completed or id in reports.routing.completes]
+        for id, node in world.nodes.items():
+            is_seen = (
+                node.taps or node.extra or reports.completed or id in reports.routing.completes
+            )
+            if (
+                node.type == "debug"
+                and getattr(node.plan.config, "is_muted", False)
+                and not is_seen
+            ):
+                ports[id] = [Interest.NOTHING]
         is_shown = any(o.is_shown for node in hosted for port in node.ports for o in port.observers)
         return WatchState(
             ports, heard, is_stepping, world.custody.is_on, reports.routing.has_statuses, is_shown

@@ -84,6 +84,8 @@ class StandingPackages:
 class Interest(IntEnum):
     """The detail in which a host reports a port. Each level includes the previous ones."""
 
+    NOTHING = -1
+    """A Python node would ignore the messages, so they need not be sent."""
     COUNTS = 0
     SAMPLES = 1
     COPIES = 2

@@ -150,6 +150,11 @@ class Debug(Node):
         """True for JSONata: as in Node-RED, a message whose expression fails is never done."""
         return self.targetType == "jsonata"
 
+    @property
+    def is_muted(self) -> bool:
+        """Whether it ignores messages until it is switched on."""
+        return not self.active and self.starts_late() and to_text(self.console) != "true"
+
     def starts_late(self) -> bool:
         return self.targetType != "jsonata" and not self.tostatus
 

@@ -16,7 +16,7 @@ const web = require('./web');
 const { HopTracker, Hop, openCount } = require('./deliveries');
 
 /** The detail that Python requests for a port besides counts; see `Interest` in Python. */
-const [SAMPLES, COPIES, STEPS] = [1, 2, 3];
+const [NOTHING, SAMPLES, COPIES, STEPS] = [-1, 1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
 const MAX_SAMPLES = 100;
 const GIVEN_KEY = '__vgd_given__';
@@ -238,12 +238,20 @@ function carry({ source, destination, msg }) {
   return true;
 }
 
+/** A debug node that is off needs no clone, and no crossing. It does check `msg.status`. */
+const isIgnored = ({ destination, msg }) =>
+  wiredNodes.get(destination.id)?.given.level === NOTHING &&
+  !hooked.size &&
+  !watching.isStepping &&
+  msg.status !== null;
+
 function interceptHooks(hooks) {
   const { trigger, has } = hooks;
   const finish = (name, event, done, error) => {
     if (error !== undefined) {
       if (name === 'onReceive') release(event.destination.node, event.msg);
-    } else if (name === 'preDeliver' && carry(event))
+    } else if (name === 'preRoute' && isIgnored(event)) return done(false);
+    else if (name === 'preDeliver' && carry(event))
       return trigger('postDeliver', event, late => late && done(late));
     done(error);
   };
