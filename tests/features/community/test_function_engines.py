@@ -202,7 +202,7 @@ async def test_a_restart_releases_a_lock_that_a_timer_would_have_released(make_p
     saved = {"version": 2, "contexts": {"memory": {"f:t": {"busy": True}, "t": {"total": 1}}}}
     async with make_palette().run([FUNCTION | {"func": code + more}], snapshot=saved) as flow:
         assert (await flow.ask("f"))[0]["payload"] == 1
-        assert flow.log == ["Its timers ended when it restarted, so the flag 'busy' was deleted."]
+        assert flow.log == ["The flag 'busy' was deleted, because the restart has ended its timer."]
 
 
 @pytest.mark.asyncio
@@ -255,6 +255,33 @@ async def test_a_debug_node_that_is_off_counts_and_can_be_switched_on(make_palet
         assert flow.run._world.nodes["f"].sent == (1,)
         flow.run.send("quiet", {TOGGLE: True})
         assert len(await flow.ask("f")) == 1
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("more", ["", "this"])
+async def test_a_restart_keeps_causes_and_reserved_keys(make_palette, tmp_path, more):
+    code = """if (!flow.get('e')) flow.set('e', new Error('x', {cause: 'c'}));
+      if (!flow.get('m')) flow.set('m', Object.assign(new Map([[1, 2]]), {at: 5}));
+      if (!flow.get('o')) flow.set('o', {$vgd: 'x', in: [{$vgd: 'u'}]});
+      return {payload: flow.get('e').cause + JSON.stringify([flow.get('e'), flow.get('m')]),
+        o: flow.get('o')};"""
+    palette, entries = make_palette(), [FUNCTION | {"func": code + more}]
+    for _ in range(2):
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            (msg,) = await flow.ask("f")
+            assert msg["payload"] == 'c[{},{"at":5}]'
+            assert msg["o"] == {"$vgd": "x", "in": [{"$vgd": "u"}]}
+
+
+@pytest.mark.asyncio
+async def test_a_message_that_waits_over_a_restart_keeps_its_own_links(make_palette, tmp_path):
+    make = "const o = flow.get('o') || {}; flow.set('o', o); o.n = 1; msg.payload = [o, o]"
+    palette, entries = make_palette(), joining(make, "([a, b]) => a === b")
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == [True, True]
+        assert ["waited over a restart" in line for line in flow.log] == [True]
 
 
 @pytest.mark.asyncio

@@ -19,6 +19,7 @@ from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans, export_values
 from vgd_kernel.engine.state.contexts import GLOBAL
+from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
@@ -91,7 +92,7 @@ class Hosts:
 
     def place(self) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
-        plan, before = self._world.plan, self.islands
+        plan, contexts, before = self._world.plan, self._world.contexts, self.islands
         self.islands, known = self.islands_of(plan), set(before.warnings)
         for warning in self.islands.warnings:
             if warning not in known:
@@ -99,11 +100,16 @@ class Hosts:
         for id in (before.refreshed | self.islands.refreshed) & self._world.nodes.keys():
             is_on = id in self.islands.refreshed
             self._world.nodes[id].refresh = partial(self._refresh, id) if is_on else None
+            was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
+            if before is _NOT_STARTED and was_held:
+                text = "Its messages waited over a restart, so their objects are now copies, not"
+                text += " those in the context. Look them up there by ID."
+                self._world.reports.log(self._world.nodes[id], "warn", text)
         moved = [plan.nodes[id] for id in _functions(plan, self.islands.hosted - before.hosted)]
         self._release_flags(plan.nodes.values() if before is _NOT_STARTED else moved)
         owners = {node.container for node in moved}
         owners |= {GLOBAL for node in moved if uses_global(node.entry, in_subflow=False)}
-        for key in export_values(self._world.contexts, owners):
+        for key in export_values(contexts, owners):
             text = "has a function, timer or instance that cannot move to Node-RED's runtime"
             self.log("warn", f"The context value {key!r} {text}, so it was deleted.")
 
@@ -116,11 +122,11 @@ class Hosts:
         contexts = self._world.contexts
         store = contexts.stores[contexts.default]
         for node in nodes if store.last_known and store.backend is None else ():
-            for scope, key in timer_flags(node.entry):
+            for scope, key in timer_flags(node.entry, self._world.plan.flow.nodes.values()):
                 values = contexts.store(scope, node.id, node.container)
                 if isinstance(flag := values.get(key), (int, float)) and flag == 1:
                     values.set(key, UNDEFINED)
-                    text = f"Its timers ended when it restarted, so the flag {key!r} was deleted."
+                    text = f"The flag {key!r} was deleted, because the restart has ended its timer."
                     self._world.reports.log(self._world.nodes.get(node.id), "warn", text)
 
     def _is_confined(self, plan: Plan) -> bool:

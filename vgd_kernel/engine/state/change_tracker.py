@@ -16,7 +16,7 @@ from functools import partial
 from itertools import islice
 from typing import Any, Protocol, cast
 
-from vgd_kernel.engine.state.contexts import GLOBAL, RUN, Contexts
+from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.message import UNDEFINED
@@ -91,7 +91,6 @@ class ChangeTracker:
         on_warning: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
         encode_typed: Callable[[Any], bytes] | None = None,
-        encode_context: Callable[[Any], bytes] | None = None,
     ) -> None:
         """Track the node states and the stores without a backend.
 
@@ -101,15 +100,13 @@ class ChangeTracker:
             volatile: The names of stores that are not saved.
             on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
-            encode_typed: Keeps JavaScript's types in node states, which fall back to ``encode``.
-            encode_context: Replaces ``encode`` for context values.
+            encode_typed: Keeps JavaScript's types; only node states fall back to ``encode``.
         """
         self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
         self._contexts = contexts
         self._encode_plain, self._encode_typed = encode, encode_typed or encode
-        self._encode_context = encode_context or encode
         self._inexact: set[str] = set()  # what has been reported
         self._node = ""  # whose messages are being encoded
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
@@ -297,8 +294,7 @@ class ChangeTracker:
         why, self._node = f"its key {key[2]!r} is not a string", key[1]
         if isinstance(key[2], str):
             try:
-                is_context = key[0][0] != ":" or key[1] == RUN
-                data = (self._encode_context if is_context else self._encode)(value)
+                data = (self._encode if key[0][0] == ":" else self._encode_typed)(value)
             except OversizeError as error:
                 why = str(error)
             except ValueError as error:

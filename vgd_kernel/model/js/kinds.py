@@ -184,14 +184,15 @@ class ErrorValue(dict[str, Any]):
     """A JavaScript Error in a message: a dict with ``name``, ``message`` and maybe ``code``.
 
     It is read, cloned and sent like any other object. Only the debug node and recorded test cases
-    treat it differently. It may have more properties, such as ``errno``.
+    treat it differently. It may have more properties, such as ``errno``. A cause that is not
+    enumerable is under ``[cause]``.
 
     Attributes:
         lent: The error itself, which a function gets back unless its properties were changed.
     """
 
     lent: Lent | None = None
-    _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message"})
+    _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message", "[cause]"})
 
     def __init__(
         self, message: str, /, *, code: str = "", name: str = "Error", **more: Any

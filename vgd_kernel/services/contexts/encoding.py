@@ -98,7 +98,9 @@ def _extend_javascript(value: Any) -> Any:
     parts: list[Any]
     if isinstance(value, ObjectValue):
         if value.kind == "instance":
-            raise TypeError(f"an object of the class {value.name} does not outlive its process")
+            raise TypeError(
+                f"an object with a class or prototype ({value.name}) cannot be restored"
+            )
         parts = [value.kind, value.held, dict(value)]
     elif isinstance(value, ArrayValue):
         parts = ["array", len(value), value.properties()]

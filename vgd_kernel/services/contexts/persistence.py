@@ -31,7 +31,7 @@ from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.context_stores import REPLICATED
-from vgd_kernel.services.contexts.encoding import decode, encode, encode_context, encode_typed
+from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, describe_failure
 from vgd_kernel.system.sqlite import lock
@@ -173,8 +173,7 @@ class StatePersister:
             volatile=self._volatile,
             on_warning=self._on_warning,
             encode_piece=self._encode_piece,
-            encode_typed=partial(_encode, encode=encode_typed),
-            encode_context=partial(_encode, encode=encode_context),
+            encode_typed=partial(_encode, encode=encode_context),
         )
 
     def _later(self, delay_s: float) -> None:

@@ -61,7 +61,7 @@ class Form(IntEnum):
     AGAIN = 16  # number of an object that stood before
     ERROR = 17  # properties
     SET = 18  # items
-    MAP = 19  # key, value, key, value
+    MAP = 19  # key, value, key, value, and last its properties, if any
     REGEXP = 20  # source, flags
     TYPED = 21  # name of the class, items
     INSTANCE = 22  # Node.js's number, name of the class, properties
@@ -154,7 +154,7 @@ class Codec:
         if value.kind == "set":
             return Form.SET, (), value.held
         if value.kind == "map":
-            return Form.MAP, (), itertools.chain.from_iterable(value.held)
+            return Form.MAP, (), itertools.chain(*value.held, [dict(value)] * bool(len(value)))
         if value.kind == "regexp":
             return Form.REGEXP, (), value.held
         if value.is_array:
@@ -219,6 +219,7 @@ class Codec:
             items = [self._revived(item, seen) for item in parts]
             pairs = zip(items[::2], items[1::2], strict=False)
             target.held = list(map(list, pairs)) if form is Form.MAP else items
+            target.update(items[-1] if form is Form.MAP and len(items) % 2 else {})  # properties
         return target
 
     def _shell(self, form: Form, head: list[Any], parts: Any) -> Any:

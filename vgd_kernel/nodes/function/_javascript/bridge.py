@@ -221,7 +221,8 @@ class Bridge:
                 {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
                 for item in value
             ]
-        return {"$vgd": "o", "i": ids[id(value)], "v": packed} if shared else packed
+        is_wrapped = shared or (isinstance(value, dict) and "$vgd" in value)
+        return {"$vgd": "o", "i": ids.get(id(value)), "v": packed} if is_wrapped else packed
 
     def _keep(self, value: Any) -> int:
         """Return a handle for an object. HTTP responses are held only until they are sent."""
@@ -298,8 +299,10 @@ class Bridge:
             case "r":
                 return known[value["i"]]
             case "o":
-                known[value["i"]] = value["v"]
-                return self._revived(value["v"], known)
+                number = value.get("i", -1)
+                value = known[number] = value["v"]
+                if isinstance(value, list):
+                    return self._revived(value, known)
         for key, item in value.items():
             value[key] = self._revived(item, known)
         return value

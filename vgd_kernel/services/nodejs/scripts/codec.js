@@ -12,6 +12,7 @@ const [AGAIN, ERROR, SET, MAP, REGEXP, TYPED, INSTANCE, LENT, HELD, ARRAY] = [
 const MAX_DEPTH = 200;
 const MAX_BYTES = 256 * 2 ** 20;
 const [FIRST_MS, LAST_MS] = [-62135596800000, 253402300799999]; // Python's years 1 to 9999
+const HIDDEN = ['name', 'message', '[cause]'];
 const ERRORS = { EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError };
 
 /** The key of a function that holds Python's handle; message clones share functions. */
@@ -116,10 +117,15 @@ class Packer extends Writer {
   special(value, depth) {
     if (types.isNativeError(value) || value instanceof Error) {
       const { name, message } = value;
-      return this.form(ERROR).properties({ name, message, ...value }, depth);
+      const hasCause = Object.getOwnPropertyDescriptor(value, 'cause')?.enumerable === false;
+      const hidden = hasCause ? { name, message, '[cause]': value.cause } : { name, message };
+      return this.form(ERROR).properties({ ...hidden, ...value }, depth);
     }
     if (types.isSet(value)) return this.form(SET).items([...value], depth);
-    if (types.isMap(value)) return this.form(MAP).items([...value].flat(), depth);
+    if (types.isMap(value)) {
+      const properties = Object.keys(value).length ? [{ ...value }] : [];
+      return this.form(MAP).items([...value, properties].flat(), depth);
+    }
     if (types.isRegExp(value)) return this.form(REGEXP).items([value.source, value.flags], depth);
     if (types.isTypedArray(value))
       return this.form(TYPED, value[Symbol.toStringTag]).items(value, depth);
@@ -189,8 +195,8 @@ class Unpacker extends Reader {
       const key = this.value();
       const value = this.value();
       if (define || key === '__proto__') {
-        const enumerable = !types.isNativeError(object) || (key !== 'name' && key !== 'message');
-        Object.defineProperty(object, key, {
+        const enumerable = !types.isNativeError(object) || !HIDDEN.includes(key);
+        Object.defineProperty(object, !enumerable && key === '[cause]' ? 'cause' : key, {
           value,
           enumerable,
           writable: true,
@@ -230,8 +236,9 @@ class Unpacker extends Reader {
       }
       case MAP: {
         const map = this.note(new Map());
-        for (let left = this.count(); left; left -= 2) map.set(this.value(), this.value());
-        return map;
+        let left = this.count();
+        for (; left > 1; left -= 2) map.set(this.value(), this.value());
+        return left ? Object.assign(map, this.value()) : map;
       }
       case ARRAY:
         return this.fill(this.note(Object.assign([], { length: this.value() })));

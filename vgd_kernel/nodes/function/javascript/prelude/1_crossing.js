@@ -222,7 +222,11 @@ function dataOf(value, levels = 5) {
 const fieldsOf = error => ({
   name: String(error.name),
   message: String(error.message),
-  ...dataOf({ ...error, code: error.code })
+  ...dataOf({
+    ...error,
+    code: error.code,
+    '[cause]': Object.keys(error).includes('cause') ? undefined : error.cause
+  })
 });
 function packed(value, seen, ids) {
   if (plain(value)) return value;
@@ -279,7 +283,8 @@ function packed(value, seen, ids) {
     }
   }
   if (hasKeys) return { $vgd: 'a', i: ids.get(value), v: out, n: value.length };
-  return shared ? { $vgd: 'o', i: ids.get(value), v: out } : out;
+  const looksMarked = Object.hasOwn(out, '$vgd') && !narrowed.has(value.v);
+  return shared || looksMarked ? { $vgd: 'o', i: ids.get(value), v: out } : out;
 }
 // The original JSON of each partially sent request, for detecting changes.
 const narrowed = new WeakMap();
@@ -347,11 +352,12 @@ function revive(value, known) {
       return request;
     }
     case 'e': {
-      const { name, message, ...own } = value.v,
+      const { name, message, '[cause]': cause, ...own } = value.v,
         original = lent.get(value.i);
       if (original && JSON.stringify(fieldsOf(original)) === JSON.stringify(value.v))
         return original;
-      const error = Object.assign(new Error(message), revive(own, known));
+      const error = new Error(message, cause === undefined ? {} : { cause });
+      Object.assign(error, revive(own, known));
       const hidden = { value: name, configurable: true, writable: true };
       return Object.defineProperty(error, 'name', hidden);
     }
