@@ -177,6 +177,9 @@ def test_written_partitions_are_replaced_or_appended_to():
     assert store([1])["v"].tolist() == [2]
     assert not Path("sales/year=2024").exists()
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
+    style = Style(format="parquet", partition_by=("year",))
+    (warning,) = write_partitions([SALES[:0]], "sales", style, LocalPublishing(), Options())
+    assert "all partitions of sales were removed" in warning
 
 
 def test_appended_partitions_get_the_types_of_the_folder_or_a_warning():
@@ -278,3 +281,13 @@ def test_nested_times_keep_their_zone_and_nanoseconds():
     rows = [own, {"at": None, "id": None}]
     first = json.loads(Path("out.jsonl").read_text().splitlines()[0])
     assert first == {"list": [text], "row": own, "rows": rows, "map": [["k", text]]}
+
+
+def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
+    ends = [pd.Timestamp(f"{year}-12-31 23:59:59.999999") for year in (2024, 9999)]
+    frame = pd.DataFrame({"end": pa.array(ends).to_pandas(), "clock": datetime.time.max})
+    warnings = write(frame, "t.xlsx", Style(), LocalPublishing(), Options())
+    assert [text.split('"')[1] for text in warnings] == ["end", "clock"]
+    copy = read("t.xlsx").frame
+    assert list(copy["end"].dt.floor("s")) == [end.floor("s") for end in ends]
+    assert copy["clock"].str.startswith("23:59:59").all()

@@ -67,6 +67,8 @@ def write_partitions(
                     warnings += _conform(targets[target], model)
             for target, draft in targets.items():
                 replace_file(draft, target)
+        if old and not (targets or style.appends):
+            warnings.append(f"The table has no rows, so all partitions of {name} were removed.")
         for stale in () if style.appends else old - targets.keys():
             options.guard.check_path(stale, write=True)
             stale.unlink()

@@ -214,6 +214,8 @@ def for_excel(column: pd.Series) -> list[Any]:
             column = column.dt.date
     cells = cells_of(column)
     for at, cell in enumerate(cells):
+        if getattr(cell, "microsecond", 0) > 999_000:  # Excel would round it up, maybe to a new day
+            cells[at] = cell.replace(microsecond=999_000)
         if isinstance(cell, int | float):
             is_exact = abs(cell) < (_EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
         elif isinstance(cell, Decimal):

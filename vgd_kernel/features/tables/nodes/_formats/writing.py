@@ -181,11 +181,20 @@ def _unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
         elif format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
             yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
+        elif format == "excel" and _has_microseconds(column):
+            yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
         elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
             yield (
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
             )
+
+
+def _has_microseconds(column: pd.Series[Any]) -> bool:
+    if column.dtype.kind in "Mm" and isinstance(column.dtype, np.dtype):
+        return not column.dt.floor("ms").equals(column)
+    cells = column.dropna() if column.dtype.kind in "MO" else ()
+    return any(getattr(cell, "microsecond", 0) % 1000 for cell in cells)
 
 
 def _is_rounded(cell: Any) -> bool:
