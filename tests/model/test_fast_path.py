@@ -3,7 +3,7 @@
 import pytest
 from nodered.function_bodies import ORDINARY
 
-from vgd_kernel.model.js.fast_path import differences, restart_losses, timer_flags
+from vgd_kernel.model.js.fast_path import differences, restart_losses
 
 LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
@@ -84,41 +84,17 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
     [
         ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
         ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
-        ("const b = new ArrayBuffer(4); flow.set('o', [new Int8Array(b)])", "buffers in: o"),
-        ("flow.set('s', {n: 0, get twice() { return 2 * this.n }})", "getters"),
         ("flow.set('busy', true); setTimeout(release)", ": busy"),
         ("context['a'] = 1; Object.assign(flow, {b: 1})", "context.a, flow"),
         ("flow.set('door', 'open'); setTimeout(() => { flow.set('door', 'shut') }, 5)", ": door"),
         ("const s = flow.get('s'); s.busy = true; setTimeout(() => { s.busy = false }, 5)", ": s"),
-        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ""),
+        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ": busy"),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
     ],
 )
 def test_what_a_restart_loses_is_named(code, names):
-    losses = list(restart_losses(tab(code)[0], tab(code)))
+    losses = list(restart_losses(tab(code)[0]))
     assert [names in text for text, _ in losses] == [True] * bool(names)
-
-
-@pytest.mark.parametrize(
-    ("code", "flags"),
-    [
-        ("context.set('a', true); setTimeout(() => context.set('a', false), 5)", [("node", "a")]),
-        (
-            "if (!flow.get('a')) { setInterval(() => { f() }); flow.set('a', true) }",
-            [("flow", "a")],
-        ),
-        ("flow.set('a', true); try { await f() } finally { flow.set('a', null) }", [("flow", "a")]),
-        ("if (!flow.get('a')) { flow.set('a', true) }; setTimeout(f) // {", []),
-        ("if (!flow.get('a')) { await f(); flow.set('a', true) }", []),
-        ("flow.set('alarm', true); setTimeout(f); msg.a = flow.get('alarm')", []),
-        ("flow.set('on', true); setInterval(f); msg.a = flow.get('on')", []),
-        ("flow.set('on', true); flow.set('on', false)", []),
-    ],
-)
-def test_a_flag_that_stands_for_a_timer_is_recognized(code, flags):
-    assert list(timer_flags(tab(code)[0], tab(code))) == flags
-    with_setter = tab(code, "flow.set('a', true)")
-    assert all(scope == "node" for scope, _ in timer_flags(with_setter[0], with_setter))
 
 
 def test_tabs_count_together_only_if_something_connects_them():

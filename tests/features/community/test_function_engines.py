@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import re
 
 import pytest
 from ports import free_port
@@ -193,16 +194,22 @@ async def test_an_object_under_several_keys_is_one_object_after_a_restart(make_p
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("more", ["", "this"])
-async def test_a_restart_releases_a_lock_that_a_timer_would_have_released(make_palette, more):
-    code = """if (context.get('busy')) return {payload: 'ignored'};
-      context.set('busy', true);
-      setTimeout(() => context.set('busy', false), 1);
-      return {payload: flow.get('total')};"""
-    saved = {"version": 2, "contexts": {"memory": {"f:t": {"busy": True}, "t": {"total": 1}}}}
-    async with make_palette().run([FUNCTION | {"func": code + more}], snapshot=saved) as flow:
-        assert (await flow.ask("f"))[0]["payload"] == 1
-        assert flow.log == ["The flag 'busy' was deleted, because the restart has ended its timer."]
+async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette, tmp_path):
+    inexact = {
+        "getter": "{in: [{get a() { return 1 }}]}",
+        "frozen": "Object.freeze({})",
+        "bare": "Object.create(null)",
+        "hidden": "Object.defineProperty({}, 'a', {value: 1})",
+        "tagged": "Object.assign(new Set(), {a: 1})",
+        "views": "[bytes, bytes.subarray(1)]",
+    }
+    exact = "[new Date(), /a/g, new Error('x'), new Map(), new Set([{}]), bytes, Buffer.from('b')]"
+    sets = "".join(f"flow.set('{key}', {code});" for key, code in inexact.items())
+    code = f"const bytes = Buffer.from('abc'); {sets} flow.set('exact', {exact})"
+    persister = FilePersister(tmp_path / "state")
+    async with make_palette().run([FUNCTION | {"func": code}], persister=persister) as flow:
+        await flow.ask("f")
+    assert re.findall(r"only the data of '(\w+)'", "".join(flow.log)) == list(inexact)
 
 
 @pytest.mark.asyncio

@@ -13,7 +13,7 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.targets import ignore, tapped
 from vgd_kernel.engine.execution.world import World
-from vgd_kernel.engine.planning.compile import NodePlan, Plan, flow_policy
+from vgd_kernel.engine.planning.compile import Plan, flow_policy
 from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines, is_holding
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
@@ -24,8 +24,7 @@ from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages,
 from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import timer_flags
-from vgd_kernel.model.message import UNDEFINED, Message
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
@@ -35,7 +34,6 @@ from vgd_kernel.model.telemetry.events import LogLevel
 from vgd_kernel.model.telemetry.faults import START_LIMIT_S
 
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
-_NOT_STARTED = Islands()
 _IDLE_POLL_S = 0.02
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
@@ -66,8 +64,7 @@ class Hosts:
         self._in_python: dict[str, Target] = {}
         self._services = world.services
         self._placed: tuple[Plan, Islands] | None = None
-        self._has_lent = False
-        self.islands = _NOT_STARTED
+        self.islands = Islands()
 
     def islands_of(self, plan: Plan, stopped: Collection[str] = ()) -> Islands:
         """Return the part of a plan that this run would give to Node-RED, once some nodes stop."""
@@ -101,12 +98,11 @@ class Hosts:
             is_on = id in self.islands.refreshed
             self._world.nodes[id].refresh = partial(self._refresh, id) if is_on else None
             was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
-            if before is _NOT_STARTED and was_held:
+            if was_held and self._world.nodes[id].target is None and not before.hosted:
                 text = "Its messages waited over a restart, so their objects are now copies, not"
                 text += " those in the context. Look them up there by ID."
                 self._world.reports.log(self._world.nodes[id], "warn", text)
         moved = [plan.nodes[id] for id in _functions(plan, self.islands.hosted - before.hosted)]
-        self._release_flags(plan.nodes.values() if before is _NOT_STARTED else moved)
         owners = {node.container for node in moved}
         owners |= {GLOBAL for node in moved if uses_global(node.entry, in_subflow=False)}
         for key in export_values(contexts, owners):
@@ -116,18 +112,6 @@ class Hosts:
     def _refresh(self, id: str, msgs: Iterable[Message]) -> None:
         if self._host is not None:
             self._host.refresh(id, msgs)
-
-    def _release_flags(self, nodes: Iterable[NodePlan]) -> None:
-        """Delete the flags that stand for timers which have ended, as Node-RED's restart does."""
-        contexts = self._world.contexts
-        store = contexts.stores[contexts.default]
-        for node in nodes if store.last_known and store.backend is None else ():
-            for scope, key in timer_flags(node.entry, self._world.plan.flow.nodes.values()):
-                values = contexts.store(scope, node.id, node.container)
-                if isinstance(flag := values.get(key), (int, float)) and flag == 1:
-                    values.set(key, UNDEFINED)
-                    text = f"The flag {key!r} was deleted, because the restart has ended its timer."
-                    self._world.reports.log(self._world.nodes.get(node.id), "warn", text)
 
     def _is_confined(self, plan: Plan) -> bool:
         return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined
@@ -350,10 +334,6 @@ class Hosts:
     def lend_contexts(
         self, recall: Callable[..., None], remove: Callable[[str, str], None]
     ) -> Loans:
-        if self._has_lent:  # the previous process has ended
-            plan = self._world.plan
-            self._release_flags(plan.nodes[id] for id in _functions(plan, self.islands.hosted))
-        self._has_lent = True
         return Loans(self._world.contexts, recall, remove)
 
     def env(self, container: str, group: str, name: str) -> Any:

@@ -110,7 +110,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     warnings = [
         _warning(node, *loss)
         for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
-        for loss in restart_losses(node.entry, plan.flow.nodes.values())
+        for loss in restart_losses(node.entry)
     ]
     if not (inexact or demand or plan.has_guests or guarantees.in_node_red):
         return Islands(warnings=tuple(warnings))

@@ -104,9 +104,18 @@ class Loans:
             "context.keys": self._keys,
             "context.take": self._take,
             "context.save": self.save,
+            "context.inexact": self._warn_inexact,
             "context.share": self._share,
             "context.sharing": lambda: self._contexts.states.get(RUN, {}).get("sharing", []),
         }
+
+    def _warn_inexact(self, name: str, scope: ScopeId, key: str) -> None:
+        if self._contexts.stores[name].on_set is not None:  # something saves the store
+            self._contexts.warn(
+                f"A restart restores only the data of {key!r} in the context of "
+                f"{self._contexts.describe(scope)}. Getters, hidden properties, freezing, a null "
+                "prototype and links between buffers are lost. Set it in On Start if that matters."
+            )
 
     def _share(self, *records: Any) -> None:
         """Store the values that have objects in common as one, which preserves that."""

@@ -104,7 +104,7 @@ class Contexts:
         self._configured = backends != {MEMORY: None}
         is_unlisted = isinstance(global_values, UnlistedValues)
         self._seed = UnlistedValues(global_values) if is_unlisted else dict(global_values)
-        self._warn = warn
+        self.warn = warn
         self._unknown: set[str] = set()
         self._scopes: dict[ScopeId, ScopeStore] = {}
 
@@ -161,7 +161,7 @@ class Contexts:
             if name not in (DEFAULT_STORE, "_", *self._unknown):
                 self._unknown.add(name)
                 known = ", ".join(self.stores)
-                self._warn(
+                self.warn(
                     f'Unknown context store "{name}". The default store "{self.default}" is used '
                     f"instead. Configure the store, or use one of: {known}."
                 )

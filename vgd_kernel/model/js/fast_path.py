@@ -11,9 +11,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator
 from functools import lru_cache
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
-from vgd_kernel.model.context import Scope
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES
 
@@ -133,9 +132,7 @@ _BYTES = frozenset({"#bytes"})
 _MAKES_VIEW = re.compile(r"\.(?:subarray|buffer)\b|\bArrayBuffer\b")
 _SENDS_SLICE = re.compile(rf"(?:\bmsg{_MEMBER}+\s*=|\$store_|\w:)[^;\n]*\.slice\([^()]*\)(?!\.)")
 _WRITES_BYTES = re.compile(rf"\.(?:swap\d+|write\w*|fill|copy)\(|\[\s*(?:\d+|i)\s*\]{_ASSIGNS}")
-_FALSE = r"(?:false|0|null|undefined)\s*[,)]"
-_WAITS = r"\b(?:setTimeout|setInterval|await)\b"
-_SETS_FLAG = re.compile(r"\b(context|flow|global)\.set\(\s*\W(\w+)\W\s*,\s*(?:true|1)\s*[,)]")
+_WAITS = re.compile(r"\b(?:setTimeout|setInterval|await)\b")
 _SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
 _WAITS_AFTER_SENDING = re.compile(r"\.send\s*\([^;\n]*,\s*false\s*\).*\bawait\b", re.DOTALL)
 _SENDS = frozenset({"return", "node", "function", "arguments"})
@@ -172,7 +169,7 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     return result
 
 
-def restart_losses(entry: Entry, entries: Iterable[Entry]) -> Iterator[tuple[str, str]]:
+def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do."""
     if not _is_javascript(entry):
         return
@@ -180,43 +177,10 @@ def restart_losses(entry: Entry, entries: Iterable[Entry]) -> Iterator[tuple[str
     if names := sorted(_properties(source)):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
     code = _simplified(source)
-    is_special = _MAKES_VIEW.search(code) or re.search(r"\b[gs]et\s+\w+\(|\.(freeze|defineP)", code)
-    if is_special and (names := sorted(set(re.findall(r"\$store_(\w+)", code)))):
-        text = f"A restart loses getters, freezing and links between buffers in: {', '.join(names)}"
-        yield text, "Store plain data, or set these keys in On Start."
-    released = {key for _, key in timer_flags(entry, entries)}
-    timed = {*_analyze(source, modules)[0].timed, *(key for _, key in _set_with_timers(source))}
-    if names := sorted(timed - released - _ANY):
+    flags = re.findall(r"\$store_(\w+)\(\s*(?:true|1)\b", code) if _WAITS.search(code) else ()
+    if names := sorted(_analyze(source, modules)[0].timed.union(flags) - _ANY):
         text = f"A restart ends timers, but restores the values that they use: {', '.join(names)}"
         yield text, "If that is a lock, reset it in On Start."
-
-
-def timer_flags(entry: Entry, entries: Iterable[Entry]) -> Iterator[tuple[Scope, str]]:
-    """Yield the keys that are true or 1 only while a timer of this function runs."""
-    source, modules = _code(entry)
-    for scope, key in _set_with_timers(source) if _is_javascript(entry) else ():
-        sets = rf"""set\(\s*['"`]{key}['"`]\s*,\s*"""
-        is_later = key in _analyze(source, modules)[0].timed or "await" in source
-        is_reset = is_later and re.search(rf"{sets}{_FALSE}", source)
-        guard = rf"get\(\s*.{key}\b.*{sets}true"
-        if is_reset or ("setInterval" in source and re.search(guard, source, re.DOTALL)):
-            texts = [
-                text for e in ([entry] if scope == "context" else entries) for text in texts_in(e)
-            ]
-            setters = sum(len(re.findall(rf"{sets}+(?!{_FALSE})", text)) for _, text in texts)
-            if setters == 1 and ("p", key) not in texts:
-                yield "node" if scope == "context" else scope, key
-
-
-def _set_with_timers(source: str) -> list[tuple[Any, str]]:
-    """Return the scope and key of what is set to true or 1 in a block that also waits."""
-    if not re.search(_WAITS, source):
-        return []
-    code, count = "{" + source.replace(_ON_START, "\n}{") + "}", 1
-    code = _LITERAL.sub(lambda m: m[0] if m[0][1:-1].isidentifier() else " ", code)
-    while count:  # remove the other blocks
-        code, count = re.subn(rf"\{{(?:(?!{_WAITS})[^{{}}])*\}}", "", code)
-    return _SETS_FLAG.findall(code)
 
 
 def _properties(source: str) -> set[str]:

@@ -6,12 +6,14 @@
 'use strict';
 const { hash } = require('node:crypto');
 const fs = require('node:fs');
+const { types } = require('node:util');
 const border = require('../../../services/nodejs/scripts/border');
 const codec = require('../../../services/nodejs/scripts/codec');
 const nextTurn = require('./turns');
 
 /** See ../flat_flow.py. Python's scope IDs omit this part. */
 const NO_TAB = /:?vgd-no-tab$/;
+const BUILT_IN = ['length', 'name', 'message', 'stack', 'cause', 'lastIndex'];
 const SAVE_MS = 2000;
 /** The interval of Node-RED's own file store. */
 const LATEST_SAVE_MS = 30000;
@@ -72,8 +74,32 @@ const isObject = value => typeof value === 'object' && value !== null;
 
 const markRestored = object => restored.add(object);
 
-function markHolder(object) {
+/** Whether an object is nothing but its data. `views` has the last view of each buffer. */
+function isRestorable(object, views) {
+  if (ArrayBuffer.isView(object)) {
+    const [other = object, end] = [
+      views.get(object.buffer),
+      view => view.byteOffset + view.byteLength
+    ];
+    views.set(object.buffer, object);
+    return other === object || end(other) <= object.byteOffset || end(object) <= other.byteOffset;
+  }
+  const keepsKeys = !(types.isDate(object) || types.isSet(object) || types.isRegExp(object));
+  const isData = key => {
+    const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key);
+    return enumerable ? writable && keepsKeys && typeof key === 'string' : BUILT_IN.includes(key);
+  };
+  return (
+    Object.isExtensible(object) &&
+    Object.getPrototypeOf(object) &&
+    Reflect.ownKeys(object).every(isData)
+  );
+}
+
+/** Called for each object of a key that is saved. Those of a large value are examined once. */
+function examine(views, object) {
   const other = holders.get(object);
+  if (!other || probe.key.size <= RECENT_BYTES) probe.key.isExact &&= isRestorable(object, views);
   if (other !== probe.key) holders.set(object, probe.key);
   if (other && other !== probe.key) sharing.add(other).add(probe.key);
 }
@@ -94,6 +120,7 @@ class Key {
   isJournaled = false;
   isTouched = false;
   isLive = false;
+  isExact = true;
   hasWarned = false;
 
   constructor(scope, name, isAway) {
@@ -158,10 +185,13 @@ class Key {
     }
     this.isJournaled = this.isTouched = false;
     this.savedAt = performance.now();
-    if (this.hasChanged(markHolder)) {
+    const wasExact = this.isExact;
+    if (this.hasChanged(examine.bind(null, new Map()))) {
       this.changedAt = this.savedAt;
       border.notify('context.save', ...this.record);
     }
+    if (wasExact && !this.isExact && !this.isLive)
+      border.notify('context.inexact', ...this.scope.place, this.name);
     if (isShared) this.isAway = true;
     else if (!this.isAway && !(this.name in values)) keys.delete(this.name);
     if (!this.isAway && isObject(values[this.name])) exposed.add(this);
