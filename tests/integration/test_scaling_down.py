@@ -37,10 +37,11 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
 
 
 async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
+    """It takes longer than the time after which an outbox that does not shrink is given up."""
     flow = [
         TAB,
         node("box", "outbox", "slow"),
-        node("slow", "delay", "out", pauseType="delay", timeout="0.3"),
+        node("slow", "delay", "out", pauseType="delay", timeout="0.25"),
         node("out", "file", filename=str(tmp_path / "log"), appendNewline=True),
     ]
     async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
@@ -48,8 +49,8 @@ async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
         await service.put("f", flow, placement=Placement(replicas=2))
         await until(lambda: service.describe("f")["state"] == "running")
         (link,) = service.controller.links.values()
-        for number in range(6):
+        for number in range(24):
             await link.request("send", name="f#1", node="box", msg={"payload": number})
         await until((tmp_path / "log").exists)
         assert "warnings" not in await service.scale("f", "main", 1)
-        assert (tmp_path / "log").read_text().split() == list("012345")
+        assert (tmp_path / "log").read_text().split() == [str(n) for n in range(24)]

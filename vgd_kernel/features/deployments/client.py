@@ -269,7 +269,10 @@ class DeploymentCalls(BaseClient):
         return self._call("POST", url_path("deployments", name, "stop"))
 
     def scale(self, name: str, replicas: int, partition: str = "main") -> Json:
-        """Set the number of replicas of a partition. The remaining replicas keep running."""
+        """Set the number of replicas of a partition. The remaining replicas keep running.
+
+        The result's ``warnings`` count the messages that stay in the outboxes of removed replicas.
+        """
         body = {"replicas": replicas, "partition": partition}
         return self._call("POST", url_path("deployments", name, "scale"), json=body)
 

@@ -288,7 +288,8 @@ class BaseDeployment(ExtendedRun):
 
     def scale(self, replicas: int, partition: str = "main") -> Self:
         """Set the number of replicas of a partition. The remaining replicas keep running."""
-        self._server().scale(self.name, replicas, partition)
+        for warning in self._server().scale(self.name, replicas, partition).get("warnings", ()):
+            logger.warning('Deployment "%s": %s', self.name, warning)
         return self.wait()
 
     def devices(self) -> list[dict[str, Any]]:

@@ -31,6 +31,8 @@ MAX_UNWRITTEN = 2000
 """The flow's sources pause when more messages than this are waiting to be written."""
 
 BATCH = 100
+REMOVE_EVERY_S = 0.25
+"""Delivered messages count as waiting, and a crash resends them, until they leave the file."""
 MAX_PAUSE_S = 60.0
 MAX_WAIT_S = 86_400.0
 """Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
@@ -295,7 +297,6 @@ class OutboxForwarder:
         self._problem = ""
         self._shown: tuple[object, ...] = ()
         self._busy_since_s = math.inf
-        ctx.every(1.0, self._count_stall)
         ctx.on_close(self._remove_finished)
         ctx.spawn(self._run(), source=True)
 
@@ -360,10 +361,19 @@ class OutboxForwarder:
             if not items and not writer.changed.is_set():
                 writer.allow_idle()
                 await writer.changed.wait()
+            if items:
+                await self._deliver_batch(items)
+
+    async def _deliver_batch(self, items: list[Stored]) -> None:
+        """Deliver until one fails, or until it is time to remove the finished ones."""
+        timer, end_s = self._ctx.every(1.0, self._count_stall), self._ctx.now() + REMOVE_EVERY_S
+        try:
             for first in range(0, len(items), self._at_once):
                 group = [_Delivery(item) for item in items[first : first + self._at_once]]
-                if not await self._deliver(group):
+                if not await self._deliver(group) or self._ctx.now() >= end_s:
                     break
+        finally:
+            timer.cancel()
 
     def _read(self, queue: Queue) -> list[Stored]:
         items = queue.first(max(BATCH, self._at_once))
