@@ -322,6 +322,25 @@ def test_changed_steps_run_again_on_cached_input_and_nothing_else_does(tmp_path)
 
 
 @pytest.mark.integration
+def test_running_up_to_a_step_after_an_update_keeps_the_later_results(tmp_path):
+    flow = Flow("kept")
+    (tmp_path / "in.csv").write_text("n\n1\n2\n3\n")
+    flow.read_table(str(tmp_path / "in.csv")).sort_rows("n", id="sort").unique_rows(id="last")
+    browser = Browser(flow)
+    run_command(flow, browser, "run")
+    flow["sort"].set(limit=2)
+    run_command(flow, browser, "update")
+    update = flow.live
+    run_command(flow, browser, "run-part", node="sort", part="to")
+    assert flow.live is update
+    assert flow.output("last")["n"].tolist() == [1, 2]
+    flow["sort"].set(limit=1)
+    run_command(flow, browser, "run-part", node="sort", part="to")
+    assert flow.output("sort")["n"].tolist() == [1]
+    flow.stop()
+
+
+@pytest.mark.integration
 def test_a_run_that_code_sends_messages_to_is_not_replaced():
     flow = Flow("driven")
     flow.add("inject", id="start").sort_rows("n", id="sort")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 Post = Callable[[Mapping[str, Any]], None]
 """Sends a frame to the browser; from any thread."""
 
-_PARTS = {"this": "only", "from": "from", "to": "up to"}
+_PARTS = {"this": "only", "from": "started from", "to": "up to"}
 
 _PIN_TIMEOUT_S = 60.0
 
@@ -261,7 +261,8 @@ class CanvasBackend:
         node, part, msg = str(command["node"]), command["part"], command.get("msg")
         engine_loop().call(self.flow.inspection.retention.renew)
         live = self.flow.live
-        if live is None or live.part is not None:
+        upstream = nodes_of(self.flow, node, "to")
+        if live is None or (live.part and not (part == "to" and self._has_run(live, upstream))):
             self.flow.run_part(node, part, msg)
             return
         if part == "from":
@@ -271,7 +272,6 @@ class CanvasBackend:
             return
         engine = live.engine
         message = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}
-        upstream = nodes_of(self.flow, node, "to")
         steps = upstream.intersection(engine_loop().call(engine.first_steps))
         starts = sorted(steps.union(starts_of(self.flow, upstream)))
 
@@ -285,6 +285,12 @@ class CanvasBackend:
                 engine.inject(start, dict(begin))
 
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
+
+    def _has_run(self, run: LiveRun, nodes: Iterable[str]) -> bool:
+        """Return whether an automatic update has these nodes as they are now; it need not end."""
+        return run is self._update_run and all(
+            id in run.document and run.document.entry(id) == self.flow.entry(id) for id in nodes
+        )
 
     async def _run_and_pin(self, node: str) -> dict[str, Any]:
         """Run the flow up to a node, and return the node's output as a pin."""

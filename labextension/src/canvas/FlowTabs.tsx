@@ -17,7 +17,7 @@ import { RunState } from './RunState.js';
 const TAB_MIME = 'application/x-vgd-tab';
 
 export function FlowTabs(): JSX.Element {
-  const { store, ui, scope } = useEditor();
+  const { store, ui, scope, host } = useEditor();
   const { entries, byId } = useSnapshot(store);
   const strip = useRef<HTMLDivElement>(null);
   const all = entries.filter(isTab);
@@ -52,6 +52,7 @@ export function FlowTabs(): JSX.Element {
         title="Add tab"
         aria-label="Add tab"
         data-testid="tab-add"
+        hidden={Boolean(host.readOnly)}
         onClick={run('add-tab')}
       >
         <Icon name="plus" size={13} />

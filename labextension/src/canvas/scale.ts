@@ -77,7 +77,8 @@ function nameScale(names: readonly string[], from: number, to: number): Scale {
 export function axis(scale: Scale, count: number): Tick[] {
   if (scale.names) {
     const every = Math.ceil(scale.names.length / (count + 2));
-    const room = Math.min(12, Math.max(2, Math.floor((scale.step * every) / CHARACTER)));
+    const width = scale.names.some(name => /\p{Lu}{3}/u.test(name)) ? 1.3 * CHARACTER : CHARACTER;
+    const room = Math.min(12, Math.max(2, Math.floor((scale.step * every) / width)));
     const end = room > 5 ? '…' : '.'; // an ellipsis is as wide as two letters
     const cut = (name: string): string =>
       name.length > room ? name.slice(0, room - 1) + end : name;

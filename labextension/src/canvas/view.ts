@@ -29,7 +29,7 @@ const MAX_ZOOM = { all: 1, some: 1.5 };
 const READABLE = 0.8;
 
 /** The smallest zoom at which a flow that the user is extending is still shown whole. */
-const LEGIBLE = 0.6;
+const LEGIBLE = 0.5;
 
 /** Room around a node, for its button and the beginning of its wires. */
 const BESIDE = 40;
@@ -40,7 +40,7 @@ const LINE: Size = { width: 130, height: 20 };
 /** A new node whose name is not known yet, with some room around it. */
 const NEW = { w: 140, h: 50 };
 
-type Parts = Pick<EditorState, 'graph' | 'host' | 'live' | 'palette' | 'snapshot' | 'ui'>;
+type Parts = Pick<EditorState, 'graph' | 'host' | 'live' | 'palette' | 'snapshot' | 'store' | 'ui'>;
 
 /** Placement hints for a new node: the pointer position and the nodes it is wired to. */
 export interface Neighbors {
@@ -152,8 +152,10 @@ export class View {
       height: 0
     });
     const next = beside(before ? anchor : room, before ? -1 : 1, own, others, at);
-    const width = this.stage.getState().width / READABLE - 2 * BESIDE;
-    return (from && !at && wrapped(own, next, [...others, room], width)) || next;
+    // the stage's size is not yet measured after a form has closed
+    const width = (this.stage.getState().domNode?.clientWidth ?? Infinity) / READABLE - 2 * BESIDE;
+    const mayWrap = from && !at && !(neighbor && this.footerOf(neighbor.data.entry).height); // a wire cannot turn back under a chart
+    return (mayWrap && wrapped(own, next, [...others, room], width)) || next;
   };
 
   /** Pans as far as needed to show a new node. */
@@ -164,8 +166,9 @@ export class View {
     const view = this.flow.getViewport();
     const dx = shift(spanOf(x - NEW.w / 2, NEW.w, view.x, view.zoom), width);
     const dy = shift(spanOf(y - NEW.h / 2, NEW.h, view.y, view.zoom), height);
-    if (width === 0 || (dx === 0 && dy === 0)) return;
-    const moved = { ...view, x: view.x + dx, y: view.y + dy };
+    const whole = this.whole(view.zoom);
+    if (width === 0 || (dx === 0 && dy === 0 && !whole)) return;
+    const moved = whole ?? { ...view, x: view.x + dx, y: view.y + dy };
     this.save(tab, moved);
     this.glide(moved, 0);
   };
@@ -302,11 +305,15 @@ export class View {
     };
     x += shift(spanOf(middle.x, 0, x, zoom), width);
     y += shift(spanOf(middle.y, 0, y, zoom), height);
-    const whole = this.hasAdded && !this.now().ui.editing ? this.around() : undefined;
-    const zoomsOut = whole && whole.zoom < zoom && whole.zoom >= LEGIBLE;
-    const view = zoomsOut ? whole : this.withWork({ x, y, zoom }, chosen);
+    const view = this.whole(zoom) ?? this.withWork({ x, y, zoom }, chosen);
     this.saved.set(this.tab, { view, until: 0, find: null, chosen });
     this.glide(view, 0);
+  }
+
+  /** The view of a whole tab that the user is extending, if it has outgrown a zoom. */
+  private whole(zoom: number): Viewport | undefined {
+    const view = this.hasAdded && !this.now().ui.editing ? this.around() : undefined;
+    return view && view.zoom < zoom && view.zoom >= LEGIBLE ? view : undefined;
   }
 
   private glide(view: Viewport, duration: number): void {
@@ -338,8 +345,8 @@ export class View {
   }
 
   private entries(ids?: ReadonlySet<string>): Entry[] {
-    const { snapshot, ui } = this.now();
-    const shown = shownEntries(snapshot.entries, ui.tab);
+    const { store, ui } = this.now();
+    const shown = shownEntries(store.getSnapshot().entries, ui.tab);
     return ids ? shown.filter(({ id }) => ids.has(id)) : shown;
   }
 

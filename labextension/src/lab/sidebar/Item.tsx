@@ -44,7 +44,11 @@ export function Item(props: {
         </span>
       </button>
       {below}
-      {reason ? <p className="vgd-side-reason">{reason}</p> : null}
+      {reason ? (
+        <p className="vgd-side-reason" title={reason}>
+          {reason}
+        </p>
+      ) : null}
       {after}
       {open ? <div className="vgd-side-body">{children}</div> : null}
     </li>

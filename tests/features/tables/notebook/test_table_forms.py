@@ -50,7 +50,8 @@ def test_a_source_suggests_the_cleanups_that_its_table_needs(flow, tmp_path):
     (tmp_path / "sales.csv").write_text("shop,n\nNorth,1\nNORTH,2\nSouth,3\nSouth,3\n")
     steps = flow.form("sales")["suggestions"]
     assert [step["label"] for step in steps] == ["unify case of shop", "remove 1 duplicate"]
-    last = flow["sales"]
+    last = flow["sales"].filter_rows(expression="n > 0", mode="expression")
+    assert flow.form(last.id)["suggestions"] == steps
     for step in steps:
         last >> (last := flow.add(step["type"], **step["fields"]))
     cleaned = flow.form(last.id)

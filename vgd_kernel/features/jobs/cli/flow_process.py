@@ -16,6 +16,7 @@ import json
 import shutil
 import signal
 import threading
+from collections import Counter
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -55,6 +56,9 @@ from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 
 _LABELED_CHARS = 2_000
+
+_STEP_WARNINGS = 3
+"""The number of warnings of a table step that a run's status shows."""
 
 WARM_UP_FLOW = (
     {"id": "tab", "type": "tab"},
@@ -145,6 +149,7 @@ class _Watcher:
         self.names: dict[str, str] = {}
         self.steps: set[str] = set()
         self.table_steps: set[str] = set()
+        self._warnings: Counter[str] = Counter()
         self._folder = folder
         self._recorded_bytes = 0
         self._last_values: dict[str, Any] = {}
@@ -164,7 +169,10 @@ class _Watcher:
             case LogRecord(level="warn", node=node, text=text) if node in self.steps:
                 add_warning(self._folder, redact(text))
             case LogRecord(level="warn", node=node, text=text) if node in self.table_steps:
-                self.table_steps.remove(node)  # the log has its further warnings
+                self._warnings[node] += 1
+                if self._warnings[node] > _STEP_WARNINGS:
+                    self.table_steps.remove(node)
+                    text = f'The log has more warnings of "{self.names.get(node, node)}".'
                 add_warning(self._folder, redact(text))
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"

@@ -11,7 +11,9 @@ from vgd_kernel.features.tables.nodes._table import counted, kind_of
 if TYPE_CHECKING:
     import pandas as pd
 
-CLEANING_TYPES = ("read table", "unique rows", "clean table", "dates and texts")
+CLEANING_TYPES = (
+    "read table", "unique rows", "clean table", "dates and texts", "filter rows", "sort rows",
+)  # fmt: skip
 """Steps after which cleanups are suggested. Later, repeated rows may well be intended."""
 
 

@@ -10,6 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import Label
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -52,6 +53,10 @@ class SelectColumns(TableStep):
             "rename keys",
         ),
         best_for=("column filter",),
+        labels=(
+            Label("remove {columns.0}", {"action": ["drop"], "columns.length": [1]}),
+            Label("rename {renames.0.column}", {"columns.length": [0], "renames.length": [1]}),
+        ),
         form={
             "columns": hint(widget="columns", empty="keep all"),
             "action": hint(

@@ -122,7 +122,7 @@ function cleanings(column: TableColumn): Step[] {
   return [
     ...(typeOf(column) === 'text' ? texts : []),
     clean('Fill empty cells…', 'fill', 'rules.0.value'),
-    { label: 'Remove duplicate rows', type: 'unique rows', fields: {} }
+    { label: 'Remove rows that repeat in all columns', type: 'unique rows', fields: {} }
   ];
 }
 

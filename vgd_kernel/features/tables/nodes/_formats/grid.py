@@ -130,8 +130,9 @@ def warn_of_empty_rows(numbers: list[int], options: Options, reading: Reading) -
     """Report that rows were skipped which may be data."""
     if numbers and options.footer_rows is None:
         reading.warnings.append(
-            f'Skipped as empty: {row_numbers(numbers[:_NAMED_ROWS], len(numbers))}. Set "Footer '
-            f'rows" to confirm this, or turn on {KEEP_TYPES} to keep empty rows.'
+            f"Skipped as empty: {row_numbers(numbers[:_NAMED_ROWS], len(numbers))}. Turn on "
+            f'{KEEP_TYPES} to keep empty rows. To confirm this instead, set "Footer rows" to the '
+            "number of rows below the table, usually 0."
         )
 
 
