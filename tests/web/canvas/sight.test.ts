@@ -24,6 +24,7 @@ function viewOf(nodes: readonly unknown[], width: number, height: number) {
     live,
     palette: PALETTE,
     snapshot: doc.getSnapshot(),
+    store: doc,
     ui
   });
   const flow = {
