@@ -73,7 +73,7 @@ def test_column_menus_build_a_report_that_is_named_after_its_source(lab: Lab, pa
 
 
 @pytest.mark.long("e2e/test_guided_report.py")
-def test_later_steps_follow_a_renamed_column(lab: Lab, page: Page) -> None:
+def test_bad_cells_and_a_renamed_column_are_explained(lab: Lab, page: Page) -> None:
     (lab.root / "fares.csv").write_text("Station,Fare\nA,1\nA,2.5\nB,n/a\nB,4\nC,5\nC,6\n")
     cell = """from vgd_kernel import Flow, col
 flow = Flow("fares")
@@ -82,18 +82,18 @@ rides.group_rows("Station", total=col("Fare").sum(), name="sums").sort_rows("Sta
 flow"""
     editor = open_canvas(page, lab, write_notebook(lab, "renamed.ipynb", cell), "read")
     editor.get_by_test_id("tool-run").click()
+    expect(editor.get_by_test_id("run-state")).to_contain_text("Finished")
     editor.get_by_test_id("node-read").click()
+    use_tool(editor, "problems")
+    expect(editor.get_by_test_id("problems-panel")).to_contain_text('"n/a" is not a number')
     choose_step(editor, "Fare", "Rename…")
     user = Builder(page)
     user.field("renames.0.to").fill("Price")
     user.done()
-    expect(editor.get_by_test_id("notice")).to_contain_text("still used in “sums”.")
-    editor.get_by_test_id("notice-offer").click()
-    expect(page.locator(".jp-CodeCell .cm-content").first).to_contain_text('col("Price").sum()')
-    editor.get_by_test_id("tool-run").click()
-    expect(editor.get_by_test_id("run-state")).to_contain_text("Finished")
-    use_tool(editor, "problems")
-    expect(editor.get_by_test_id("problems-panel")).to_contain_text('"n/a" is not a number')
+    expect(editor.get_by_test_id("run-state")).to_contain_text('started from "rename Fare"')
+    editor.get_by_test_id("failed-nodes").click()
+    expect(editor.get_by_test_id("data-error")).to_contain_text('no column "Fare"')
+    expect(editor.get_by_test_id("data-error")).to_contain_text('"Price"')
 
 
 def test_steps_from_the_keyboard_are_written_into_the_cell(lab: Lab, page: Page) -> None:

@@ -386,8 +386,6 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         setFields(writer, id, fields, type);
         if (width() > before) keepClear(writer, id, sizing(palette)); // its label has grown
       });
-      const [old, saved] = [snapshot.byId.get(id), now().store.getSnapshot().byId.get(id)];
-      if (old && saved) for (const notify of SLOTS.afterSave) notify(old, saved, now);
     },
 
     addConfig: (entry: Entry): void => {

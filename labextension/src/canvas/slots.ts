@@ -39,8 +39,6 @@ export interface Slots {
   readonly columnTools: ComponentType<ColumnToolProps>[];
   /** Return values in place of the defaults of a new node, which may be wired to a `source`. */
   readonly initialFields: ((type: string, state: EditorState, source?: string) => JsonObject)[];
-  /** Are called with an entry as it was before and after a form has changed it. */
-  readonly afterSave: ((before: Entry, after: Entry, now: () => EditorState) => void)[];
   /** At the end of the toolbar. */
   readonly tools: ComponentType[];
   /** Below the toolbar. */
@@ -69,7 +67,6 @@ export interface Slots {
 export const SLOTS: Slots = {
   columnTools: [],
   initialFields: [],
-  afterSave: [],
   tools: [],
   bars: [],
   overlays: [],

@@ -8,7 +8,6 @@ import { NO_PREVIEW } from '../model/tables.js';
 import { ColumnMenu } from './ColumnMenu.js';
 import { initialFields } from './initialFields.js';
 import { PreviewPane } from './PreviewPane.js';
-import { offerRenames } from './renamedColumns.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
 
@@ -36,7 +35,6 @@ const feature: CanvasFeature = {
   slots: {
     columnTools: [ColumnMenu],
     initialFields: [initialFields],
-    afterSave: [offerRenames],
     formProviders: [PreviewProvider],
     formFooters: [Preview]
   }
