@@ -377,6 +377,10 @@ class Run:
         """Call back with every error of a node, for as long as the run lasts."""
         self._world.reports.on_error.append(failed)
 
+    def will_retry(self, msg: Message) -> bool:
+        """Return whether an upstream outbox still has the message that has just failed."""
+        return msg is self._world.reports.routing.receipts.kept
+
     def observe_nodes(
         self, connected: Callable[[RunningNode], None], failed: OnError, observer: Observer
     ) -> Callable[[], None]:

@@ -240,10 +240,12 @@ class Receipts:
 
     Attributes:
         is_used: A node wants receipts, so this table must be rebuilt when wires change.
+        kept: The last failed message that its sender still has.
     """
 
     def __init__(self, nodes: Mapping[str, RunningNode]) -> None:
         self.is_used = False
+        self.kept: Message | None = None
         self._nodes = nodes
         self._subscribers: dict[str, list[tuple[RunningNode, bool]]] = {}
 
@@ -264,4 +266,6 @@ class Receipts:
         for subscriber, is_end in self._subscribers.get(node.id, ()):
             handler: Any = subscriber.handler
             if handler is not None and (is_end or error is not None):
-                handler(Receipt(node.id, msg, error))
+                handler(receipt := Receipt(node.id, msg, error))
+                if receipt.is_kept:
+                    self.kept = msg

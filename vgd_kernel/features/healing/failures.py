@@ -35,12 +35,15 @@ FIRST_FAILURES = 20
 
 class Failures:
     def __init__(
-        self, letters: deque[Json] | None = None, on_lost: Callable[[], None] = lambda: None
+        self,
+        letters: deque[Json] | None = None,
+        on_lost: Callable[[], None] = lambda: None,
+        will_retry: Callable[[Message], bool] = lambda msg: False,
     ) -> None:
         """Append dead letters to ``letters``; call ``on_lost`` for each that does not fit."""
         self._letters: deque[Json] = deque() if letters is None else letters
         self._bytes = sum(letter["bytes"] for letter in self._letters)
-        self._on_lost = on_lost
+        self._on_lost, self._will_retry = on_lost, will_retry
         self._all: Counter[str] = Counter()
         self._uncaught: Counter[str] = Counter()
         self._reported: dict[str, tuple[int, int]] = {}
@@ -66,7 +69,7 @@ class Failures:
             self._poison = [author, _line(redact(error_text(error)))]
             self._hold(node, author, error, msg, ends_workers=True)
             return
-        if is_caught:
+        if is_caught or self._will_retry(msg):
             return
         self._uncaught[author] += 1
         self._last_s[author] = time.monotonic()

@@ -28,7 +28,8 @@ class RunRepairs:
         """Record the errors of a run from its start."""
         # other runs are not healed, and their messages are not fetched
         if run.custody.is_available:
-            self._failures = Failures(run.custody.dead_letters, run.custody.count_lost)
+            custody = run.custody
+            self._failures = Failures(custody.dead_letters, custody.count_lost, run.will_retry)
             run.observe_errors(self._failures.record)
 
     def questions(self) -> Mapping[str, Ask]:

@@ -19,13 +19,17 @@ _OUTGOING = frozenset({"network", "storage", "agents"})
 """Categories whose nodes hand a message to the outside, and may send an answer on."""
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)
 class Receipt:
-    """A node has finished with a message. ``error`` is None if it succeeded."""
+    """A node has finished with a message. ``error`` is None if it succeeded.
+
+    A recipient sets ``is_kept`` if it still has the failed message, which is then no dead letter.
+    """
 
     node: str
     msg: Message
     error: str | None
+    is_kept: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -612,7 +612,8 @@ class Rollouts:
     def _log_change(self, outcome: Outcome, before: RolloutState, rollout: RolloutState) -> None:
         has_stepped = (rollout.phase, rollout.share) != (before.phase, before.share)
         if rollout.ruling != before.ruling:
-            self._note(outcome.flow, outcome.text, "warn" if outcome.has_failed else "info")
+            is_doubtful = outcome.has_failed or rollout.ruling == "too little traffic"
+            self._note(outcome.flow, outcome.text, "warn" if is_doubtful else "info")
         elif rollout.note != before.note:
             self._note(outcome.flow, rollout.note, "warn")
         elif rollout.ruling == "judging" and has_stepped:

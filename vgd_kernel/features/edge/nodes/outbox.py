@@ -323,6 +323,7 @@ class OutboxForwarder:
             del delivery.open[msgid], self._in_flight[msgid]
             delivery.error = receipt.error or f"HTTP status {status}"
             delivery.is_hopeless = status in PERMANENT_FAILURES
+            receipt.is_kept = True  # the outbox retries it, or reports its own error
         delivery.is_waiting = False
         self._writer.changed.set()
 

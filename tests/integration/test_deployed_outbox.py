@@ -1,4 +1,4 @@
-"""What a real worker has in its outboxes reaches those who scale it down."""
+"""An outbox on a real worker: scaling down, and the dead-letter queue."""
 
 import pytest
 from device_flows import TAB, node
@@ -54,3 +54,19 @@ async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
         await until((tmp_path / "log").exists)
         assert "warnings" not in await service.scale("f", "main", 1)
         assert (tmp_path / "log").read_text().split() == [str(n) for n in range(24)]
+
+
+async def test_only_an_abandoned_message_is_a_dead_letter(tmp_path):
+    flow = [
+        TAB,
+        node("box", "outbox", "out", attempts=2),
+        node("out", "file", filename=str(tmp_path / "away/log")),
+    ]
+    async with run_platform(tmp_path, cluster={"workers": 1}) as platform:
+        service = platform.deployments
+        await service.put("f", flow)
+        await until(lambda: service.describe("f")["state"] == "running")
+        (link,) = service.controller.links.values()
+        await link.request("send", name="f", node="box", msg={"payload": 1})
+        letters = await until(lambda: platform.healing.quarantine.messages("f"))
+        assert [(each["node"], each["msg"]["payload"]) for each in letters] == [("box", 1)]
