@@ -86,6 +86,7 @@ class Routes:
         waiting: The response callbacks of pending requests.
         apps: Applications for requests that no route matches.
         elsewhere: Finds a handler in another process; consulted before the applications.
+        await_elsewhere: Waits until ``elsewhere`` knows the routes of a process that is starting.
         outer: Middleware that runs first, even before the mount.
         extensions: Middleware for unmatched requests: the admin routes of packages.
         admin_root: The prefix of those routes; None if there is no admin API.
@@ -127,6 +128,7 @@ class Routes:
         self.waiting: set[Deliver] = set()
         self.apps = Apps()
         self.elsewhere: Callable[[Any], AsgiApp | None] | None = None
+        self.await_elsewhere: Callable[[], Awaitable[None]] | None = None
         self.outer: list[Layer] = []
         self.extensions: list[Layer] = []
         self.admin_root: str | None = None
@@ -270,6 +272,8 @@ class Routes:
     async def _without_route(self, scope: Any, receive: Receive, send: Send) -> None:
         method, path = scope["method"], _raw_path(scope)
         serve = self._mount.find_last(method, path) if self._mount is not None else None
+        if self.await_elsewhere is not None and serve is None and not self._find_app(scope):
+            await self.await_elsewhere()  # a sender takes a 404 as final
         app = chain(self.fallbacks, self._unserved)
         if self._cors is not None and method == "OPTIONS" and below(self._root, path):
             app = chain([self._cors.layer], app)

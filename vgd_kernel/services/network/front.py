@@ -10,6 +10,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import secrets
+import time
 from collections.abc import AsyncIterator, Callable, Iterable, Sequence
 from functools import partial
 from pathlib import Path
@@ -33,6 +34,10 @@ from vgd_kernel.services.network.tunnel import (
     write_frame,
 )
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.system.tasks import wait_for_event
+
+START_S = 10.0
+"""For this long, requests without a route wait for the first report of the gateway."""
 
 
 def _claims(rows: Iterable[Sequence[Any]]) -> list[Claim]:
@@ -48,11 +53,16 @@ class Front:
         self._reserved = reserved
         self._claims: list[Claim] = []
         self._tunnel: Tunnel | None = None
+        self._reported = asyncio.Event()
 
     @contextlib.asynccontextmanager
     async def open(self, folder: Path) -> AsyncIterator[None]:
         """Forward requests to the deployments of a folder while the block runs."""
         server, token = self._server, secrets.token_urlsafe(24)
+        until_s = time.monotonic() + START_S
+        server.routes.await_elsewhere = lambda: wait_for_event(
+            self._reported, until_s - time.monotonic()
+        )
         async with listen(token, self._follow) as port:
             host = server.settings.http_host
             holder = Holder("server", host, server.port, str(folder), port, token)
@@ -61,7 +71,8 @@ class Front:
             try:
                 yield
             finally:
-                server.routes.elsewhere = None
+                server.routes.elsewhere = server.routes.await_elsewhere = None
+                self._reported.set()
 
     async def _follow(self, streams: Streams) -> None:
         reader, writer = streams
@@ -86,6 +97,7 @@ class Front:
                     connect = partial(open_tunnel, LOOPBACK, frame["port"], frame["token"])
                     tunnel = self._tunnel = Tunnel(connect)
                 self._claims = _claims(frame["claims"])
+                self._reported.set()
         finally:  # the routes stay, so callers get a 503 until the gateway is back
             if tunnel is not None:
                 tunnel.close()

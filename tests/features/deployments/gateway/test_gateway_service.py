@@ -338,6 +338,23 @@ async def test_behind_vgd_serve_the_default_port_is_named_or_left_free(machine, 
             assert await machine.get("/hook") == "1"
 
 
+async def test_a_request_to_vgd_serve_waits_for_the_routes_of_a_server_that_starts(machine):
+    settings, card = (
+        NetworkSettings(http_port=free_port()),
+        await machine.worker("a", embedded=True),
+    )
+    async with machine.server(card, settings=settings) as service:
+        url = await deploy(service, "hook", hook("/hook", "1"))
+    services = network_services(settings, machine.holders)
+    run = await start(FlowDocument(hook("/own")), installed(), RunOptions(services=services))
+    machine.stack.push_async_callback(run.stop)
+    async with Front(services[HttpServer], ()).open(machine.folder / "server"):
+        early = asyncio.ensure_future(machine.get(url))
+        await machine.get(machine.url("/own", settings.http_port))
+        async with machine.server(card, settings=settings):
+            assert await early == "1"
+
+
 async def test_each_space_of_a_hub_has_a_port_of_its_own(machine):
     urls = {}
     for name in ("ada", "ben"):
