@@ -186,10 +186,14 @@ class Deployments:
         specs = [self._catalog.get(name) for name in self._catalog]
         for spec in specs:
             await self._journals.open(spec.row.name)
-        await self.controller.start(specs)
+        count = sum(spec.row.desired == "running" for spec in specs)
+        spreads = (
+            count > 1 and isinstance(self.cluster, DaskCluster) and not self._settings.scheduler
+        )
+        await self.controller.start(specs, expected=self._settings.workers if spreads else 0)
         self._tasks.spawn(self._journals.run())
         self._tasks.spawn(self.rollouts.run())
-        if any(spec.row.desired == "running" for spec in specs):
+        if count:
             self.ensure_cluster()
 
     def ensure_cluster(self) -> None:

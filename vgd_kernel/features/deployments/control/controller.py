@@ -86,6 +86,9 @@ RETRY_S = 2.0
 GROUP_SHOW_S = 0.2
 """Changes to a group's devices are batched, because each announcement scans all of them."""
 
+FIRST_WORKER_S, OTHER_WORKERS_S = 10.0, 2.0
+"""How long stored deployments wait for the server's own workers, and for the rest after one."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -192,8 +195,11 @@ class Controller:
             tasks=self._tasks,
         )
 
-    async def start(self, specs: Iterable[DeploymentSpec]) -> None:
-        """Load the stored deployments, and check whether their workers still run them."""
+    async def start(self, specs: Iterable[DeploymentSpec], *, expected: int = 0) -> None:
+        """Load the stored deployments, and check whether their workers still run them.
+
+        If none does, the deployments wait briefly for ``expected`` workers, to spread over them.
+        """
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
         for copy in await asyncio.to_thread(self._store[CopyTable].all):
@@ -220,9 +226,9 @@ class Controller:
         if self.trust is not None:
             self._tasks.spawn(self.trust.run(self.links.values))
         self._tasks.spawn(self._drive())
-        self._tasks.spawn(self._settle(workers))
+        self._tasks.spawn(self._settle(workers, expected))
 
-    async def _settle(self, workers: dict[str, WorkerCard]) -> None:
+    async def _settle(self, workers: dict[str, WorkerCard], expected: int) -> None:
         """Reconnect to each replica's last worker; ``workers`` is keyed by replica ID."""
         cards = {card.address: card for card in workers.values()}
         for card in cards.values():
@@ -230,6 +236,8 @@ class Controller:
         results = await asyncio.gather(*map(self._is_away, cards.values()))
         away = {address for address, is_away in zip(cards, results, strict=True) if is_away}
         missed = {id: card for id, card in workers.items() if card.address in away}
+        if not (away or self.links):
+            await self._gather(expected)
         self.post(Settled(missed, workers))
         for address in away:
             self._tasks.spawn(self._await_return(cards[address]))
@@ -237,6 +245,13 @@ class Controller:
             refused = {each.card.address for each in self.machine.rejected.values()}
             for address in away - refused:  # one that rejects us may ignore our lease
                 self._tasks.spawn(self._expire_unless_busy(cards[address]))
+
+    async def _gather(self, count: int) -> None:
+        until_s = time.monotonic() + FIRST_WORKER_S
+        while len(self.machine.workers) < count and (now_s := time.monotonic()) < until_s:
+            if self.machine.workers:
+                until_s = min(until_s, now_s + OTHER_WORKERS_S)
+            await asyncio.sleep(0.05)
 
     async def _expire_unless_busy(self, card: WorkerCard) -> None:
         """Let replicas start elsewhere, but not while their worker is in the middle of a call."""
