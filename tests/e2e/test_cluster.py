@@ -122,7 +122,7 @@ def test_the_panels_show_what_runs_where_and_change_it(plain_lab: Lab, page: Pag
     for partition in ("main", "out"):
         expect(flow.get_by_test_id(f"partition-{partition}")).to_contain_text("running on local-")
     expect(flow.get_by_test_id("partition-out")).to_contain_text(
-        re.compile(r"local-\d *[1-9][\d.]*/s")
+        re.compile(r"local-\d *[1-9][\d.]* steps/s")
     )
     nodes = [editor.get_by_test_id(f"place-{node}") for node in ("start", "out")]
     for node in nodes:

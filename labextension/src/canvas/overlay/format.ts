@@ -11,6 +11,11 @@ export function rateText(rate: number): string {
   return `${countText(Math.round(rate))}/s`;
 }
 
+/** The rate of a whole flow, in which a message counts once for each node that handles it. */
+export function stepsText(rate: number): string {
+  return rateText(rate).replace('/s', ' steps/s');
+}
+
 /** A time in microseconds, in the unit that fits. */
 export function durationText(us: number): string {
   if (us < 1) return '<1 µs';

@@ -1,7 +1,7 @@
 /** A deployment in the sidebar, with its state, actions, partitions, log and revisions. */
 
 import type { JSX } from 'react';
-import { rateText } from '../../../canvas/overlay/format.js';
+import { stepsText } from '../../../canvas/overlay/format.js';
 import { UrlList } from '../canvas/UrlList.js';
 import { isRunning, rateOf, type Deployment } from '../model/cluster.js';
 import { Item } from '../../../lab/sidebar/Item.js';
@@ -39,7 +39,7 @@ export function DeploymentItem({ deployment }: { readonly deployment: Deployment
     <Item
       name={name}
       state={state}
-      figure={isRunning(state) ? rateText(rateOf(deployment)) : ''}
+      figure={isRunning(state) ? stepsText(rateOf(deployment)) : ''}
       about={about
         .filter(Boolean)
         .map(text => ` · ${text}`)

@@ -2,7 +2,7 @@
 
 import type { JSX } from 'react';
 import { Icon } from '../../../canvas/icons.js';
-import { rateText } from '../../../canvas/overlay/format.js';
+import { stepsText } from '../../../canvas/overlay/format.js';
 import { isRunning, partitionsOf, type Replica } from '../model/cluster.js';
 import { OFFLINE_BEHAVIORS } from '../model/placement.js';
 import { useCluster, type PageProps } from './store.js';
@@ -65,7 +65,7 @@ function ReplicaRow(props: { readonly copy: Replica; readonly reason: string }):
       {isRunning(state) ? (
         <span className="vgd-side-figure">
           {queued > 0 ? `${queued} queued · ` : ''}
-          {rateText(rate)}
+          {stepsText(rate)}
         </span>
       ) : null}
       {rule ? <p data-testid="when-alone">Offline behavior: {rule}</p> : null}

@@ -61,7 +61,7 @@ export function partitionsOf(deployment: Deployment): ReadonlyMap<string, readon
   return byPartition;
 }
 
-/** Total messages per second. */
+/** The messages that all its nodes handle per second. */
 export function rateOf({ partitions }: Deployment): number {
   return partitions.reduce((sum, { rate }) => sum + rate, 0);
 }

@@ -1,7 +1,7 @@
 /** The details of a machine in the Mesh panel: its properties, flows and links. */
 
 import type { JSX } from 'react';
-import { rateText } from '../../../canvas/overlay/format.js';
+import { rateText, stepsText } from '../../../canvas/overlay/format.js';
 import { shortName, type Machine, type MeshSnapshot } from '../model/mesh.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Section } from '../../../lab/sidebar/Section.js';
@@ -57,7 +57,7 @@ export function MachineDetails(props: DetailsProps): JSX.Element {
                 <i className="vgd-side-dot" />
                 <span className="vgd-side-name">{part.copy}</span>
                 <span className="vgd-side-figure">
-                  {part.state === 'running' ? rateText(part.rate) : part.state} ›
+                  {part.state === 'running' ? stepsText(part.rate) : part.state} ›
                 </span>
               </button>
             </li>
