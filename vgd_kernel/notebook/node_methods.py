@@ -312,6 +312,11 @@ def _resolve(
         if refers_to.startswith("config:"):
             arguments[name] = _config_id(flow, refers_to.removeprefix("config:"), value)
         elif refers_to == "sender" and isinstance(value, NodeId):
+            if any(each.id == value.id for each in sources):
+                raise NodeArgumentError(
+                    f"{signature.method}() tells its tables apart by their nodes, so it needs two. "
+                    "To join a table with itself, pass table.select_columns() as the second."
+                )
             sources.append(value)  # type: ignore[arg-type]
         elif refers_to == "sender" and hasattr(type(value), "columns"):  # a DataFrame
             place = {"tab": sources[0].entry.get("z") if sources else arguments.get("tab")}

@@ -291,3 +291,28 @@ def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
     copy = read("t.xlsx").frame
     assert list(copy["end"].dt.floor("s")) == [end.floor("s") for end in ends]
     assert copy["clock"].str.startswith("23:59:59").all()
+
+
+@pytest.mark.parametrize(
+    ("suffix", "texts", "values", "warning"),
+    [
+        ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], "would be the same number"),
+        ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], None),
+        ("csv", ["n,v\n1,1.200", 'n,v\n1,"2,5"'], [1.2, 2.5], "a decimal comma in 1.csv"),
+    ],
+)
+def test_the_files_of_a_folder_are_checked_together(suffix, texts, values, warning):
+    Path("all").mkdir()
+    for at, text in enumerate(texts):
+        Path(f"all/{at}.{suffix}").write_text(text)
+    reading = read("all")
+    assert list(reading.frame["v"]) == values
+    assert [warning in text for text in reading.warnings] == [True] * bool(warning)
+
+
+def test_a_table_is_joined_with_itself_through_a_second_node():
+    table = Flow().read_table("in.parquet")
+    with pytest.raises(FlowError, match=r"pass table.select_columns\(\)"):
+        table.join_tables(table, how="cross")
+    (pairs,) = finish(table.join_tables(table.select_columns(), how="cross").debug())
+    assert list(zip(pairs["n"], pairs["n_2"], strict=True)) == [(2, 2), (2, 1), (1, 2), (1, 1)]

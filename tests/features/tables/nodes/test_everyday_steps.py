@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.convert.python_script import python_script
-from vgd_kernel.model.errors import ExpressionError, FlowError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.values.table_values import native_cell
 
 TABLE = pd.DataFrame(
@@ -117,9 +117,17 @@ def test_a_date_is_built_from_its_parts(table):
 
 
 @pytest.mark.parametrize("parts", ["2023, 2, 29", "2024, 13, 1", "2024, 1, 0", "2024, 1.5, 1"])
-def test_parts_of_no_date_are_refused(parts):
-    with pytest.raises(ExpressionError, match="in row 6 is no date"):
-        add(f"date({parts})").apply(TABLE)
+def test_parts_of_no_date_give_an_empty_cell_and_a_warning(parts):
+    frame, (warning,) = add(f"date({parts})").apply(TABLE)
+    assert not frame["x"].count()
+    assert f'no date: "{parts.replace(", ", "-")}" in row 6' in warning
+
+
+def test_a_query_leaves_impossible_dates_to_pandas_even_behind_a_condition():
+    step = add("case when id < 3 then date(2023, 2, id + 26) end")
+    assert step.apply(TABLE)[0]["x"].count() == 2
+    with pytest.raises(lowering.NotLowered, match="impossible"):
+        lowering.collect(query_of(TABLE.reset_index(drop=True), [(step, [])]), run)
 
 
 @every_typing

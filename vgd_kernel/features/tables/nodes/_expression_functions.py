@@ -7,6 +7,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
+from vgd_kernel.features.tables.nodes._columns import cells as named_cells
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -307,13 +308,15 @@ def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if len(arguments) != 3:
         problem = f"date was called with {len(arguments)} arguments"
         raise scope.wrong(problem, "Use date(text) or date(year, month, day).", arguments[0].span)
-    parts = (scope.series(scope.to("number", value)).code for value in arguments)
+    parts = [scope.series(scope.to("number", value)).code for value in arguments]
     code, table = f"make_dates({', '.join(parts)})", scope.table
-    try:
-        if table.frame is not None:
-            evaluate(code, {table.name: table.frame})
-    except ValueError as error:
-        raise scope.wrong(str(error), "Correct such rows, or filter them out.", None) from None
+    if table.frame is not None:
+        dates, *numbers = (evaluate(each, {table.name: table.frame}) for each in (code, *parts))
+        has_parts = numbers[0].notna() & numbers[1].notna() & numbers[2].notna()
+        if (is_wrong := (has_parts & dates.isna()).to_numpy()).any():
+            year, month, day = map(functions()["spell_cells"], numbers)
+            places = named_cells(year + "-" + month + "-" + day, is_wrong)
+            table.warn(f"date(…) is empty where its parts are no date: {places}.")
     return Value(code, "date", is_day=True)
 
 

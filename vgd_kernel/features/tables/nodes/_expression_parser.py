@@ -55,7 +55,7 @@ _CONSTANTS = {"true": True, "false": False, "null": None}
 _BACKTICKS = "Put names that contain spaces or symbols in backticks: `unit price`."
 _STRAYS = {
     "&": 'Use "and", or join strings with concat(a, b).',
-    "|": 'Use "or".',
+    "|": 'Use "or", or join strings with concat(a, b).',
     "!": 'Use "not".',
     "~": 'Use "not".',
     ";": "Separate arguments with commas.",

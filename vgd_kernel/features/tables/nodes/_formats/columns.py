@@ -129,6 +129,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
             if is_declared and (change := _change(column, typed[column.name])):
                 changed.setdefault(change, []).append(column.name)
+                if column.values is None and typed[column.name].rule.kind != "text":
+                    reading.spellings[column.name] = pc.unique(column.texts)
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
@@ -156,6 +158,13 @@ def _change(column: Column, typed: TypedColumn) -> str:
     if typed.rule.kind == "text":
         return "trimmed" if typed.rule.steps else ""
     return "" if typed.rule.kind == "native" else f"read as {typed.rule.kind}s"
+
+
+def merge_remark(name: str, spellings: list[Any], options: Options) -> str:
+    """Return why declared text must stay text when several files are taken together, if it must."""
+    column = Column(name, pa.chunked_array(spellings))
+    typed = replace(type_column(column, options), remark="")
+    return _unmerged(column, typed, is_declared=True).remark
 
 
 def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:

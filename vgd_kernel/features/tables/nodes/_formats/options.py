@@ -142,6 +142,7 @@ class Reading:
         notes: Sentences about deliberate omissions and changes.
         warnings: Sentences about invalid or ambiguous data.
         rules: Parsing rules by column.
+        spellings: By column, the distinct strings of declared text that was converted.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
@@ -156,6 +157,7 @@ class Reading:
     notes: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     rules: dict[str, Rule] = field(default_factory=dict)
+    spellings: dict[str, Any] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""

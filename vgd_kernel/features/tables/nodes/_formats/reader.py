@@ -13,6 +13,7 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import unique_names
+from vgd_kernel.features.tables.nodes._formats.columns import merge_remark
 from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
 from vgd_kernel.features.tables.nodes._formats.options import (
@@ -31,6 +32,10 @@ from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
 _MAX_REMARKS = 30
+_NOTATIONS = {
+    ".": "a decimal point", ",": "a decimal comma",
+    "dmy": "the day first", "mdy": "the month first",
+}  # fmt: skip
 
 Part = tuple[Source, Reading]
 
@@ -118,17 +123,45 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
             if column.count():
                 kind = kind_of(column) + " with a time zone" * hasattr(column.dtype, "tz")
                 kinds.setdefault(_folded(label), {}).setdefault(kind, source.label)
-    conflicts = {name: files for name, files in kinds.items() if len(files) > 1}
-    conflicts = _mixed_units(parts, options) | conflicts
+    spellings: dict[str, list[Any]] = {}
+    for _, part in parts:
+        for name, texts in part.spellings.items():
+            spellings.setdefault(_folded(name), []).append(texts)
+    conflicts = {
+        name: remark
+        for name, own in spellings.items()
+        if own[1:] and (remark := merge_remark(name, own, replace(options, types={}, **settled)))
+    }
+    mixed = {name: files for name, files in kinds.items() if len(files) > 1}
+    for name, files in (_mixed_units(parts, options) | mixed).items():
+        conflicts[name] = f"it is {_places(files)}"
     for at, (source, part) in enumerate(parts):
         names = [name for name in part.frame.columns if _folded(name) in conflicts]
         if not all(is_strings(part.frame[name]) for name in names):
             types: dict[str, Any] = {**options.types, **dict.fromkeys(names, "text")}
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
-    for name, files in conflicts.items():
-        places = " and ".join(f"{kind} in {file}" for kind, file in files.items())
-        parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: it is {places}.")
+    for name, reason in conflicts.items():
+        parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: {reason}.")
     return parts
+
+
+def _places(files: dict[str, str]) -> str:
+    return " and ".join(f"{kind} in {file}" for kind, file in files.items())
+
+
+def _mixed_notations(parts: list[Part]) -> Iterator[str]:
+    """Yield a warning for each column in which the same text has two meanings."""
+    notations: dict[str, dict[str, str]] = {}
+    for source, part in parts:
+        for name, rule in part.rules.items():
+            if notation := _NOTATIONS.get(rule.decimal or rule.order):
+                notations.setdefault(_folded(name), {}).setdefault(notation, source.label)
+    for name, files in notations.items():
+        if len(files) > 1:
+            yield (
+                f"Column {quoted(name)} was read with {_places(files)}. If that is wrong, set "
+                '"Decimal separator" or "Date order".'
+            )
 
 
 def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str]]:
@@ -186,6 +219,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
+    combined.warnings += _mixed_notations(parts)
     for remarks in (combined.notes, combined.warnings):
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]

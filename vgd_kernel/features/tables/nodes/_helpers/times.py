@@ -106,19 +106,13 @@ def add_months(dates: Any, months: Any) -> Any:
 
 
 def make_dates(years: Any, months: Any, days: Any) -> Any:
-    """Build dates from their parts. A date with an empty part is empty."""
+    """Build dates from their parts. A date with an empty or impossible part is empty."""
     parts = np.array([each.to_numpy("float64", na_value=np.nan) for each in (years, months, days)])
-    is_empty = np.isnan(parts).any(axis=0)
     year, month, day = np.nan_to_num(parts).clip(1, [[9999], [12], [31]]).astype("int64")
     starts = ((year - 1970) * 12 + month - 1).astype("datetime64[M]")
     dates = starts + (day - 1).astype("timedelta64[D]")
     is_valid = (parts == [year, month, day]).all(axis=0) & (dates.astype("datetime64[M]") == starts)
-    if (is_wrong := ~is_valid & ~is_empty).any():
-        at = is_wrong.argmax()
-        row = (years.index[at] if years.index.dtype.kind in "iu" else at) + 1
-        text = "Year {:g}, month {:g}, day {:g} in row {} is no date"
-        raise ValueError(text.format(*parts[:, at], row))
-    return pd.Series(dates.astype("datetime64[us]"), years.index).mask(is_empty)
+    return pd.Series(dates.astype("datetime64[us]"), years.index).where(is_valid)
 
 
 def period_start(dates: Any, period: str) -> Any:

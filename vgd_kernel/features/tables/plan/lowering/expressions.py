@@ -145,6 +145,12 @@ class Translator:
                 self.checks.append(holds_words(self.value(left).name))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
+            case ast.Call(ast.Name("make_dates"), parts):
+                dates = self._in_batches(node, value)
+                has_parts = pl.all_horizontal(self.term(x).exact.is_not_null() for x in parts)
+                is_wrong = has_parts & dates.exact.is_null()
+                self.checks.append(refuse_if(is_wrong.sum(), "Some dates are impossible."))
+                return dates
             case ast.Call(ast.Name("iso_dates"), [column]):  # `_parsed` refuses other notations
                 return self.term(column)
             case ast.Call(ast.Name("integer_divisor"), [column]) if Term(value).dtype.kind == "i":
