@@ -85,6 +85,12 @@ async def test_what_ends_before_it_is_told_is_never_told_and_flapping_is_no_floo
     assert 1 <= len(plant.letters) <= 3
 
 
+async def test_an_alert_that_ends_while_its_rule_must_wait_is_still_reported(plant):
+    assert await plant.run(100, "a") == [f"Firing: {DOWN}"]
+    assert await plant.run(150, "ab") == []
+    assert await plant.run(200, "a") == ["Resolved: b should be running but is down"]
+
+
 async def test_reminders_end_when_somebody_acknowledges_and_the_recovery_is_told(plant):
     await plant.start(alert_wait_s=0, alert_repeat_s=100)
     assert await plant.run(180, "a") == [f"Firing: {DOWN}"] * 2

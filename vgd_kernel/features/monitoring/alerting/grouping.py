@@ -2,12 +2,13 @@
 
 All changes go into one notification, `wait_s` after the first, so a storm is one message. An alert
 name that was just reported waits ten times as long, so flapping causes no flood. These are
-Alertmanager's ``group_wait`` and ``group_interval``. An alert that resolves before it was reported
-is never reported.
+Alertmanager's ``group_wait`` and ``group_interval``. An alert that fires for less than `wait_s`
+is never reported; one that resolves during the longer wait is reported as resolved.
 """
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from itertools import groupby
@@ -85,6 +86,7 @@ class AlertGrouper:
         self._repeat_s = repeat_s
         self._announced: dict[str, tuple[Alert, float]] = {}
         self._changed_s: dict[str, float] = {}
+        self._seen_s: dict[str, float] = {}
         self._last_s: dict[str, float] = {}
 
     def due(self, state: AlertState, time_s: float) -> AlertGroup | None:
@@ -102,6 +104,10 @@ class AlertGrouper:
             if not alert.acknowledged
             and (id not in announced or now_s - announced[id][1] >= self._repeat_s)
         }
+        self._seen_s = {id: self._seen_s.get(id, now_s) for id in changes}
+        for id, alert in changes.items():
+            if now_s - self._seen_s[id] >= self._wait_s:  # still due, and so is its resolution
+                announced.setdefault(id, (alert, -math.inf))
         names = {alert.name for alert in (*changes.values(), *ended.values())}
         self._changed_s = {name: self._changed_s.get(name, now_s) for name in names}
         if not any(self._has_waited(name, now_s) for name in names):
@@ -121,7 +127,7 @@ class AlertGrouper:
 
     def to_json(self) -> list[dict[str, Any]]:
         """Return the reported alerts whose resolution has not been reported yet."""
-        return [asdict(alert) for alert, _ in self._announced.values()]
+        return [asdict(alert) for alert, at_s in self._announced.values() if at_s >= 0]
 
     def restore(self, stored: list[dict[str, Any]]) -> None:
         alerts = (Alert(**fields) for fields in stored)
