@@ -121,7 +121,9 @@ def test_a_reference_that_is_not_allowed_or_leads_nowhere_says_why(tmp_path, ref
         (folder / name).write_bytes(data)
     (folder / "link").symlink_to(tmp_path / "outside")
     secrets = external(secret_variables="DB_*", secret_folders=str(folder))
-    with pytest.raises(PlatformError, match=f'Cannot resolve the secret .* of "n": .*{advice}'):
+    with pytest.raises(
+        PlatformError, match=f'Cannot resolve the secret .* of "mqtt-broker .n.": .*{advice}'
+    ):
         values(secrets, reference.replace("FOLDER", str(folder)))
 
 
