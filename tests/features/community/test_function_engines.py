@@ -201,6 +201,7 @@ async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette,
         "bare": "Object.create(null)",
         "hidden": "Object.defineProperty({}, 'a', {value: 1})",
         "tagged": "Object.assign(new Set(), {a: 1})",
+        "regexp": "Object.assign(/a/g, {lastIndex: 1})",
         "views": "[bytes, bytes.subarray(1)]",
     }
     exact = "[new Date(), /a/g, new Error('x'), new Map(), new Set([{}]), bytes, Buffer.from('b')]"

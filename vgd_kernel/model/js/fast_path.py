@@ -57,7 +57,7 @@ class _Use(NamedTuple):
         reads: The context keys whose values they look into.
         shares: The keys whose objects are also in messages.
         changes: They change objects in place, or depend on which object is which.
-        handles: The keys under which they store a timer or a function.
+        handles: The keys under which they store a timer, a function, or a Map, Set or typed array.
         timed: The keys whose values a timeout may change.
     """
 
@@ -108,6 +108,9 @@ _CHANGES = re.compile(
     rf"|(?:\bdelete\b|\+\+|--)\s*(?!msg{_MEMBER}(?![.\[]))[\w$]+[.\[]"
     r"|\.(?:push|pop|shift|unshift|splice|sort|reverse|fill|copy\w*|add|delete|clear|assign|is"
     r"|(?:set|write|swap)\w*)\s*\(|" + _COLLECTION + r"|\$store_\w*\([^;\n]*\bmsg\b(?![.\[])"
+    # a stored object that becomes the message is changed by almost any node
+    rf"|\breturn[\s\[]+{_READ}(?![.\[])"
+    rf"|\b(\w+)\s*=\s*{_READ}(?![.\[])[\s\S]*\breturn[\s\[]+\1\b(?![.\[])"
 )
 _COMPARES = re.compile(rf"(?<![\s\d\"=!])\s*[=!]==?(?!=|\s*{_CONSTANT})")
 _MAKES_SCALAR = re.compile(
@@ -153,14 +156,14 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         return result
     uses = [(entry, use) for entry, use, _ in functions.values()]
     uses += [(entry, _use_of_core_node(entry)) for entry in enabled if entry["type"] in _CORE]
-    if not any(use.shares for _, use in uses):
+    if not any(use.shares or use.handles for _, use in uses):
         return result
     tabs, totals, loaded = _connected_tabs(enabled), dict[str, _Use](), dict[str, frozenset[str]]()
     for entry, use in uses:
         group = tabs.find(str(entry.get("z")))
         totals[group] = use.joined(totals.get(group, use))
         if entry["type"] in _CORE:
-            loaded[group] = use.shares.union(loaded.get(group, ()))
+            loaded[group] = use.shares.union(use.reads, loaded.get(group, ()))
     for id, (entry, use, _) in functions.items():
         total = totals[group := tabs.find(str(entry.get("z")))]
         loses_handle = _common(use.handles, loaded.get(group, frozenset()))
@@ -223,7 +226,21 @@ def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
     return tabs
 
 
-_CORE = frozenset({"change", "inject", "json", "range", "sort", "switch", "template", "trigger"})
+_CORE = frozenset(
+    {
+        "change",
+        "html",
+        "inject",
+        "json",
+        "range",
+        "sort",
+        "switch",
+        "template",
+        "trigger",
+        "xml",
+        "yaml",
+    }
+)
 
 
 def _use_of_core_node(entry: Entry) -> _Use:
@@ -238,8 +255,8 @@ def _use_of_core_node(entry: Entry) -> _Use:
             use = use.joined(
                 _Use(use.reads if field == "pt" else keys, use.shares if is_test else keys)
             )
-        elif field in ("p", "property", "field") and not is_test and re.search(r"[.\[]", text):
-            use = use._replace(changes=True)
+        elif field in ("p", "property", "outproperty", "field") and re.search(r"[.\[]", text):
+            use = use._replace(changes=use.changes or entry["type"] != "switch")
     return use
 
 
@@ -288,6 +305,9 @@ def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
     handles = {key for name, _, key in accesses if names.find(name) in timers}
     shares |= _BYTES if _MAKES_VIEW.search(code) or _SENDS_SLICE.search(code) else set()
     reads |= _BYTES if _WRITES_BYTES.search(code) else set()
+    handles |= {
+        key for _, verb, key in accesses if verb == "store" and re.search(_COLLECTION, code)
+    }
     use = _Use(reads, shares, bool(_CHANGES.search(code) or (reads and _COMPARES.search(objects))))
     if use.changes and _RUNS_LATER.search(code) and _SENDS_ORIGINAL.search(code):
         use = _Use(_ANY, _ANY, changes=True)  # its closure acts as a context

@@ -13,7 +13,7 @@ const nextTurn = require('./turns');
 
 /** See ../flat_flow.py. Python's scope IDs omit this part. */
 const NO_TAB = /:?vgd-no-tab$/;
-const BUILT_IN = ['length', 'name', 'message', 'stack', 'cause', 'lastIndex'];
+const BUILT_IN = ['length', 'name', 'message', 'stack', 'cause'];
 const SAVE_MS = 2000;
 /** The interval of Node-RED's own file store. */
 const LATEST_SAVE_MS = 30000;
@@ -84,7 +84,8 @@ function isRestorable(object, views) {
     views.set(object.buffer, object);
     return other === object || end(other) <= object.byteOffset || end(object) <= other.byteOffset;
   }
-  const keepsKeys = !(types.isDate(object) || types.isSet(object) || types.isRegExp(object));
+  if (types.isRegExp(object)) return !object.lastIndex && !Object.keys(object).length;
+  const keepsKeys = !(types.isDate(object) || types.isSet(object));
   const isData = key => {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key);
     return enumerable ? writable && keepsKeys && typeof key === 'string' : BUILT_IN.includes(key);

@@ -184,7 +184,7 @@ function special(value, kind, seen, ids) {
         ? [value.source, value.flags]
         : Array.from(value, kind === 'map' ? pair => pair.map(inner) : inner);
   if (!Object.hasOwn(TYPED, kind) && !isOpaque(value)) {
-    const keys = Object.keys(value);
+    const keys = Object.keys(value).concat(kind === 'regexp' && value.lastIndex ? 'lastIndex' : []);
     if (keys.length) out.v = Object.fromEntries(keys.map(key => [key, inner(value[key])]));
   }
   return out;
