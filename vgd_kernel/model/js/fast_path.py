@@ -226,21 +226,10 @@ def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
     return tabs
 
 
-_CORE = frozenset(
-    {
-        "change",
-        "html",
-        "inject",
-        "json",
-        "range",
-        "sort",
-        "switch",
-        "template",
-        "trigger",
-        "xml",
-        "yaml",
-    }
-)
+_CORE = frozenset({
+    "change", "html", "inject", "json", "range", "sort", "split", "switch", "template", "trigger",
+    "xml", "yaml",
+})  # fmt: skip
 
 
 def _use_of_core_node(entry: Entry) -> _Use:
