@@ -28,12 +28,13 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
             return after_outboxes({1: service.workers()["workers"][0]}, 1, 2)
 
         await until(lambda: pods_needed() == 2)
+        await link.request("send", name="f", node="box", msg={"payload": 2})
         (warning,) = (await service.scale("f", "main", 1))["warnings"]
-        assert "outbox of replica 1 stay on its disk" in warning
-        await until(lambda: pods_needed() == 1)
+        assert "(about 1) in the outbox of replica 1 stay on the disk" in warning
         (tmp_path / "away").mkdir()
+        await until(lambda: pods_needed() == 1)
         await service.scale("f", "main", 2)
-        await until((tmp_path / "away/log").exists)
+        await until(lambda: (tmp_path / "away/log").read_text().split() == ["2", "1"])
 
 
 async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):

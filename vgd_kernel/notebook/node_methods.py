@@ -312,7 +312,7 @@ def _resolve(
         if refers_to.startswith("config:"):
             arguments[name] = _config_id(flow, refers_to.removeprefix("config:"), value)
         elif refers_to == "sender" and isinstance(value, NodeId):
-            if any(each.id == value.id for each in sources):
+            if {each.id for each in sources} == {value.id}:
                 raise NodeArgumentError(
                     f"{signature.method}() tells its tables apart by their nodes, so it needs two. "
                     "To join a table with itself, pass table.select_columns() as the second."

@@ -3,6 +3,7 @@
 import pytest
 from rounds import Loop, flow, working
 
+from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.causes import cause_of
 from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
 from vgd_kernel.model.errors import MessageError, ThrownError
@@ -15,6 +16,16 @@ def test_a_flow_whose_errors_are_its_normal_work_is_neither_restarted_nor_rolled
     loop.play(20, flow(failing=1.0))
     loop.play(20, flow(failing=1.0, revision=2, last_good=1))
     assert not loop.healer.incidents
+
+
+def test_an_incident_outlasts_a_server_restart_until_messages_succeed():
+    loop = working()
+    loop.play(20, flow(failing=1.0, cause="input"))
+    loop.analysis = Analysis()
+    loop.play(20, flow(failing=1.0, cause="input"))
+    assert loop.incident.closed is None
+    loop.play(20, flow())
+    assert loop.incident.closed
 
 
 def test_short_bursts_of_errors_are_no_symptom():

@@ -46,6 +46,7 @@ from vgd_kernel.features.deployments.replicas import (
     FIRST_DEVICE,
     ReplicaSet,
     deployment_of,
+    partition_of,
     replica_of,
 )
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
@@ -626,21 +627,18 @@ class Deployments:
             return self._with_warnings(name, await self._changed(name), *warnings)
 
     async def _empty_outboxes(self, name: str, partition: str, replicas: int) -> list[str]:
-        """Wait for the workers of surplus replicas to deliver; warn of each that does not."""
-        surplus = [
-            copy
-            for copy in self.describe(name)["partitions"]
-            if copy["name"] == partition and copy["replica"] >= replicas
-        ]
-        names = {copy["worker"] for copy in surplus}
-        cards = self.controller.machine.workers.values()
-        workers = {card.name: card.address for card in cards if card.name in names}
-        waiting = await await_delivery(self.controller.vitals, workers)
+        """Wait for surplus replicas to deliver; return a warning for each that does not."""
+        machine = self.controller.machine
+        copies = machine.items[name].planned if name in machine.items else ()
+        surplus = [it for it in copies if partition_of(it.id) == partition]
+        surplus = [it for it in surplus if it.replica >= replicas and it.address in machine.workers]
+        workers = {it.id: machine.workers[it.address].name for it in surplus}
+        left = await await_delivery(self.controller.vitals, {it.id: it.address for it in surplus})
         return [
-            f"Worker {copy['worker']} has {count:,} undelivered messages. Those in the outbox of "
-            f"replica {copy['replica']} stay on its disk. Scale up again to deliver them."
-            for copy in surplus
-            if (count := waiting.get(copy["worker"]))
+            f"Undelivered messages (about {left[it.id]:,}) in the outbox of replica {it.replica} "
+            f"stay on the disk of worker {workers[it.id]}. Scale up again to deliver them."
+            for it in surplus
+            if it.id in left
         ]
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:

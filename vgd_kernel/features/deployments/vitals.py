@@ -56,6 +56,7 @@ class Vitals:
         faults: The epoch and the failing nodes of each replica.
         tables: The file and the last change of each replicated table.
         undelivered: The messages that wait on its disk, in outboxes and for other workers.
+        outboxes: The messages in the outboxes of each replica that has any.
         quiet: The replicas without messages, faults or a restart for `QUIET_S`.
     """
 
@@ -69,6 +70,7 @@ class Vitals:
     faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
     tables: Mapping[str, Any] = field(default_factory=dict)
     undelivered: int = 0
+    outboxes: Mapping[str, int] = field(default_factory=dict)
     quiet: Collection[str] = ()
 
 
@@ -122,6 +124,7 @@ async def poll_vitals(
                 faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
                 tables=answer.get("tables", {}),
                 undelivered=answer.get("undelivered", 0),
+                outboxes=answer.get("outboxes", {}),
                 quiet={copy for copy, (_, at_s) in changed.items() if now_s - at_s > QUIET_S},
             )
         )
@@ -132,19 +135,19 @@ async def poll_vitals(
 
 
 async def await_delivery(
-    vitals: Mapping[str, Vitals], workers: Mapping[str, str]
+    vitals: Mapping[str, Vitals], replicas: Mapping[str, str]
 ) -> dict[str, int]:
-    """Wait while workers deliver the messages on their disks; return what each has left.
+    """Wait while replicas empty their outboxes; return what each has left.
 
     Args:
         vitals: The live metrics of all workers, by address.
-        workers: The addresses of the workers to wait for, by name.
+        replicas: The address of each replica's worker, by the replica's ID.
     """
     began_s = shrank_s = time.monotonic()
     before = 0
     while True:
-        heard = {name: vitals[at] for name, at in workers.items() if at in vitals}
-        left = {name: each.undelivered for name, each in heard.items() if each.undelivered}
+        heard = {id: vitals[at] for id, at in replicas.items() if at in vitals}
+        left = {id: each.outboxes[id] for id, each in heard.items() if id in each.outboxes}
         now_s = time.monotonic()
         if sum(left.values()) < before:
             shrank_s = now_s

@@ -111,7 +111,7 @@ class LocalFiles:
 
     def open_queue(self, run: str, node: str, path: str = "") -> Outbox:
         """Open a queue, and move in the messages of replicas that were removed."""
-        queue = Outbox(self._path("outbox", run, node, path))
+        queue = Outbox(self._path("outbox", run, node, path), run)
         try:
             for abandoned in () if path else self._abandoned(run, node):
                 with closing(Outbox(abandoned)) as other:

@@ -11,6 +11,7 @@ import logging
 import sqlite3
 import struct
 import threading
+from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
@@ -35,9 +36,9 @@ logger = logging.getLogger(__name__)
 class Outbox:
     """Implements `vgd_kernel.features.edge.model.Queue`, and is thread-safe."""
 
-    def __init__(self, path: Path) -> None:
-        """Open or create the queue. Raises PlatformError if it is unreadable or in use."""
-        self.damaged = 0
+    def __init__(self, path: Path, run: str = "") -> None:
+        """Open or create a run's queue. Raises PlatformError if it is unreadable or in use."""
+        self.damaged, self.run = 0, run
         self._path = path
         self._lock = threading.RLock()
         self._removed: set[int] = set()  # removed out of order
@@ -128,9 +129,13 @@ class Outbox:
             self._log.close()
 
 
-def waiting_messages() -> int:
-    """Return the number of items in the outboxes that this process has open."""
-    return sum(outbox.count for ref in _open.valuerefs() if (outbox := ref()) is not None)
+def waiting_messages() -> Counter[str]:
+    """Return the number of items in the outboxes that this process has open, by run."""
+    waiting = Counter[str]()
+    for ref in _open.valuerefs():
+        if (outbox := ref()) is not None and outbox.count:
+            waiting[outbox.run] += outbox.count
+    return waiting
 
 
 def _append(log: DurableLog, items: Sequence[tuple[float, bytes]]) -> None:

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from vgd_kernel.features.healing import steps
-from vgd_kernel.features.healing.error_rates import ErrorRates, Failing
+from vgd_kernel.features.healing.error_rates import FAILS, ErrorRates, Failing
 from vgd_kernel.features.healing.incidents import Key, Kind, Step, Subject, Symptom
 from vgd_kernel.features.healing.readings import (
     FlowReading,
@@ -145,8 +145,10 @@ class Analysis:
             if node.last is not None:
                 known = failures.get((flow.name, id), node.last)
                 failures[flow.name, id] = max(known, node.last, key=lambda each: each.time)
-            if not node.messages:
+            # failures show no recovery, even if a restarted server takes them for normal
+            if node.failures >= FAILS * node.messages:
                 self._findings.unmeasured |= {_key(flow, k, id) for k in ("errors", "regression")}
+            if not node.messages:
                 continue
             failing = rates.look(copy.id, id, node)
             if failing is not None and failing.is_since_revision:

@@ -62,7 +62,7 @@ class ExternalSecrets:
             try:
                 return self._fetch(reference[1], reference[2].strip(), documents)
             except PlatformError as error:
-                node = entry_name(entry)
+                node = entry_name(entry) if "type" in entry else entry.get("id")
                 raise PlatformError(
                     f'Cannot resolve the secret {value.strip()} of "{node}": {error}'
                 ) from None

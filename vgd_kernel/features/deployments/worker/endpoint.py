@@ -34,6 +34,7 @@ from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.mesh_member import WorkerMesh
 from vgd_kernel.features.deployments.worker.monitoring import read_worker, undelivered
 from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.edge.outbox import waiting_messages
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.dead_letters import dead_letter
@@ -356,7 +357,7 @@ class Endpoint:
         if progress := self.table_progress():
             counts["tables"] = progress
         if waiting := undelivered(self._host):
-            counts["undelivered"] = waiting
+            counts |= {"undelivered": waiting, "outboxes": dict(waiting_messages())}
         return {
             **self._vitals.read(),
             **counts,

@@ -54,7 +54,7 @@ class Readiness:
 
 def undelivered(host: FlowHost) -> int:
     """Return how many messages wait on this worker's disk, in outboxes and for other workers."""
-    return waiting_messages() + (host.exchange.backlogs.waiting() if host.exchange else 0)
+    return waiting_messages().total() + (host.exchange.backlogs.waiting() if host.exchange else 0)
 
 
 async def _deliver_waiting(host: FlowHost) -> None:
@@ -94,7 +94,7 @@ def read_worker(host: FlowHost) -> Json:
         | {"revision": flow.order.revision}
         for flow in flows
     }
-    process = read_process() | {"vgd_worker_outbox_messages": waiting_messages()}
+    process = read_process() | {"vgd_worker_outbox_messages": waiting_messages().total()}
     return {"process": process, "copies": copies}
 
 

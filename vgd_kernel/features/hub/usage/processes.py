@@ -8,6 +8,8 @@ from dataclasses import dataclass
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
+from vgd_kernel.system.process import descendants
+
 
 @dataclass(frozen=True, slots=True)
 class ProcessTree:
@@ -27,7 +29,7 @@ def process_trees(pids: Collection[int]) -> dict[int, ProcessTree]:
     measured = {}
     for pid in pids:
         try:
-            members, memory_bytes = [head := psutil.Process(pid), *head.children(recursive=True)], 0
+            members, memory_bytes = [psutil.Process(pid), *descendants(pid)], 0
         except psutil.Error:
             continue
         for member in members:
