@@ -99,7 +99,7 @@ function DeadLetterForm(props: {
   const change = useChange(store);
   const run = { needs: 'deployments:run', change } as const;
   const path = ['deployments', flow, 'set-aside', String(message.id)];
-  const node = message.node_label ?? message.node_name;
+  const node = message.node_label || message.node_name || message.node;
   const isPreview = !message.is_whole && text === original;
   const msg = isPreview
     ? 'This message was too large to store. Enter it again or discard it.'
