@@ -175,3 +175,13 @@ async def test_a_note_reaches_a_webhook_and_a_chat_whose_addresses_stay_secret(p
     assert "SECRET" not in str([plant.alerts.overview(), plant.store[AlertTable].read()])
     plant.alerts.resolve("DiskSoon", flow="a")
     assert plant.states() == []
+
+
+async def test_the_error_rate_is_that_of_the_present_revision(plant):
+    for revision, rounds in (("1", 60), ("2", 6)):
+        for count in range(rounds):
+            labels = {"flow": "a", "copy": "a", "revision": revision}
+            names = ("vgd_flow_errors_total", "vgd_flow_inputs_total")
+            await plant.run(5, more=[Sample(name, labels, 10 * count) for name in names])
+    (alert,) = plant.alerts.overview()["alerts"]
+    assert "an error rate of 100%" in alert["summary"]

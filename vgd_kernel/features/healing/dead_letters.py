@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import compress
@@ -51,6 +51,7 @@ class DeadLetterQueues:
         self.counts: dict[str, int] = {}
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
         self._full: set[str] = set()
+        self._stored: deque[str] = deque(maxlen=MAX_MESSAGES)  # the latest keys
         deployments.controller.backlogs.dead_letters = self.add
 
     async def count(self) -> None:
@@ -73,7 +74,7 @@ class DeadLetterQueues:
                     room = max(0, MAX_MESSAGES - self.counts.get(flow, 0))
                     if not (letters := await self._fetch(flow, copy, stored, room)):
                         break
-                    stored = [letter.pop("key", "") for letter in letters]
+                    stored = [letter.get("key", "") for letter in letters]
                     await asyncio.to_thread(self._store, flow, copy, letters)
                     await self.count()
                 else:
@@ -82,7 +83,11 @@ class DeadLetterQueues:
             self._warn_if_full(flow)
 
     def _store(self, flow: str, copy: str, letters: list[Json]) -> None:
-        self._tables.add_messages(flow, [completed(each) | {"copy": copy} for each in letters])
+        """Skip known letters: a replica's restart brings back those of its last checkpoint."""
+        known, keys = set(self._stored), [letter.pop("key", "") for letter in letters]
+        new = [letter for letter, key in zip(letters, keys, strict=True) if key not in known]
+        self._tables.add_messages(flow, [completed(each) | {"copy": copy} for each in new])
+        self._stored.extend(filter(None, keys))
 
     async def _may_have_letters(self, copy: str) -> bool:
         try:

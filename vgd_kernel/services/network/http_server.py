@@ -187,6 +187,12 @@ class FlowHttpServer:
             return bind(host, port)
         except FlowError:
             holder = self.holders.of(port)
+            if holder is not None and role == holder.role == "server":
+                raise FlowError(
+                    f"Cannot listen for HTTP on {host} port {port}: another VisualGridDev server "
+                    f"(process {holder.pid}) has it, such as a JupyterLab that runs this folder's "
+                    "deployments. Stop that server, or set VGD_HTTP_PORT to another port."
+                ) from None
             if role != "run" or holder is None or holder.role == "run":
                 raise
         bound = None

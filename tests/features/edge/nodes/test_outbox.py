@@ -179,3 +179,17 @@ async def test_flows_have_their_own_files_and_one_file_has_one_user(plant):
             await other.shows("box", "empty")
         async with plant(outbox("out")) as twin:
             await twin.shows("box", "is in use by another flow")
+
+
+async def test_the_log_names_the_cause_of_an_outage_once(plant, sink):
+    async with plant(outbox(), sink) as flow:
+        records = []
+        flow.run.observe(records.append)
+        send(flow, [1])
+        for _ in range(6):
+            await flow.shows("box", "1 waiting: failed to append")
+            count = flow.run.counters()["sink"].errors
+            await flow.clock.advance(60)
+            await flow.until(lambda count=count: flow.run.counters()["sink"].errors > count)
+        texts = [getattr(record, "text", "") for record in records]
+        assert sum(text.startswith("Cannot deliver: failed to append") for text in texts) == 1

@@ -34,6 +34,7 @@ BATCH = 100
 REMOVE_EVERY_S = 0.25
 """Delivered messages count as waiting, and a crash resends them, until they leave the file."""
 MAX_PAUSE_S = 60.0
+FAILURES_BEFORE_WARNING = 2
 MAX_WAIT_S = 86_400.0
 """Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
 STALLED_S = 5.0
@@ -404,6 +405,9 @@ class OutboxForwarder:
             group = [it for it in group if not self._is_settled(it)]
             if group:
                 self._show(group[0].error if self._route.ends else "not wired to anything")
+                if failures == FAILURES_BEFORE_WARNING:
+                    text = f"Cannot deliver: {self._problem}. The messages wait on disk."
+                    self._ctx.log(text, level="warn")
                 pause_s = backoff_s(failures, 1.0, MAX_PAUSE_S)
                 await self._wait(pause_s, lambda: all(it.is_delivered for it in group))  # noqa: B023 - as above
                 group = [it for it in group if not self._is_settled(it)]

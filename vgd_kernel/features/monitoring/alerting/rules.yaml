@@ -28,7 +28,8 @@ groups:
       - alert: VgdFlowErrors
         expr: >-
           sum by (flow) (rate(vgd_flow_errors_total[5m]) and vgd_flow_errors_total)
-          / clamp_min(sum by (flow) (rate(vgd_flow_inputs_total[5m])), 0.1) > 0.05
+          / clamp_min(
+          sum by (flow) (rate(vgd_flow_inputs_total[5m]) and vgd_flow_inputs_total), 0.1) > 0.05
         for: 2m
         labels: {severity: warning}
         annotations:
