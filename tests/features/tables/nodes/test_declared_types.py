@@ -17,7 +17,11 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.sources import local_sources
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.plan.files import File, NotScannedError
+from vgd_kernel.features.tables.plan.parquet import scan_parquet
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowError
 
@@ -316,3 +320,100 @@ def test_a_table_is_joined_with_itself_through_a_second_node():
         table.join_tables(table, how="cross")
     (pairs,) = finish(table.join_tables(table.select_columns(), how="cross").debug())
     assert list(zip(pairs["n"], pairs["n_2"], strict=True)) == [(2, 2), (2, 1), (1, 2), (1, 1)]
+
+
+def append_to(name, frame, **style):
+    return write(frame, name, Style(appends=True, **style), LocalPublishing(), Options())
+
+
+@pytest.mark.parametrize("most_rows", [0, 2])
+def test_int96_timestamps_do_not_wrap_around(most_rows):
+    times = [pd.Timestamp(year, 12, 31).to_pydatetime() for year in (9999, 1500, 2024)]
+    table = pa.table({"t": times, "nested": [{"n": 1, "at": [time]} for time in times]})
+    for name in table.column_names:
+        parquet.write_table(table.select([name]), "t.parquet", flavor="spark", store_schema=False)
+        frame = read_table("t.parquet", Options(most_rows=most_rows)).frame
+        assert frame[name].tolist() == table[name].to_pylist()[: most_rows or None]
+
+
+def test_int96_timestamps_keep_nanoseconds_and_mix_in_a_folder():
+    Path("spark").mkdir()
+    times = [pd.Timestamp("2024-01-01"), pd.Timestamp("9999-12-31")]
+    for at, time in enumerate(times):
+        parquet.write_table(pa.table({"t": [time]}), f"spark/{at}.parquet", flavor="spark")
+    frame = read_table("spark", Options()).frame
+    assert frame["t"].tolist() == times
+    assert frame["t"].dtype.kind == "M"
+    fine = pd.DataFrame({"t": [pd.Timestamp("1960-01-01 00:00:00.000000001")]})
+    fine.to_parquet("fine.parquet", use_deprecated_int96_timestamps=True)
+    assert read_table("fine.parquet", Options()).frame.equals(fine)
+
+
+def test_an_append_keeps_the_types_of_a_file_or_warns():
+    old = pa.table({
+        "amount": pa.array([Decimal("1.50")], pa.decimal128(12, 2)),
+        "day": [datetime.date(2024, 1, 1)],
+        "n": pa.array([1], pa.int16()),
+        "at": pa.array([0], pa.timestamp("ms", "Europe/Berlin")),
+        "name": ["a"],
+    })  # fmt: skip
+    parquet.write_table(old, "a.parquet")
+    text = b"amount,day,n,at,name\n19.99,2024-12-01,7,2024-12-01 10:00:00+01:00,b\n"
+    rows = read_table(text, Options()).frame
+    assert append_to("a.parquet", rows) == []
+    both = parquet.read_table("a.parquet")
+    assert both.schema.types == old.schema.types
+    assert both["amount"].to_pylist() == [Decimal("1.50"), Decimal("19.99")]
+    assert both["at"][1].as_py() == rows["at"][0]
+    (warning,) = append_to("a.parquet", rows.assign(n=70_000))
+    assert '"n" was int16 in the file and is now int64' in warning
+    assert parquet.read_table("a.parquet")["n"].to_pylist() == [1, 7, 70_000]
+
+
+@pytest.mark.parametrize("text", ["[{0}, {1}]", "{0}\n{1}\n", '{{"rows": [{0}, {1}]}}'])
+def test_json_numbers_keep_their_digits_as_decimals_and_text(text):
+    long = "1234567890123456.78"
+    rows = (f'{{"d": {x}, "t": {x}, "f": {x}}}' for x in (long, "1.5"))
+    options = Options(types={"d": "decimal(18,2)", "t": "text"})
+    reading = read_table(text.format(*rows).encode(), options)
+    assert reading.frame.to_dict("list") == {
+        "d": [Decimal(long), Decimal("1.50")],
+        "t": [long, "1.5"],
+        "f": [float(long), 1.5],
+    }
+    assert not reading.warnings
+
+
+@pytest.mark.parametrize("keys", [("y",), ("m", "y")])
+def test_an_append_with_other_partition_columns_is_refused(keys):
+    def add(keys):
+        style = Style(appends=True, partition_by=keys)
+        rows = pd.DataFrame({"y": [2024], "m": [1], "v": [2]})
+        write_partitions([rows], "o", style, LocalPublishing(), Options())
+
+    add(("y", "m"))
+    paths = set(Path("o").rglob("*"))
+    with pytest.raises(FlowError, match=r'partitioned by "y".* "m"'):
+        add(keys)
+    assert set(Path("o").rglob("*")) == paths
+
+
+def test_splitting_numbers_at_commas_warns():
+    step = DatesAndTexts(column="t", action="rows", separator=",")
+    assert "holds numbers" in step.apply(pd.DataFrame({"t": [10.2]}))[1][0]
+    assert not step.apply(pd.DataFrame({"t": ["10,20"]}))[1]
+
+
+def test_hours_that_lose_their_zone_warn():
+    step = DatesAndTexts(column="t", action="period", period="hour")
+    times = pd.date_range("2024-10-27", periods=2)
+    assert "without a zone" in step.apply(pd.DataFrame({"t": times.tz_localize("CET")}))[1][0]
+    assert not step.apply(pd.DataFrame({"t": times}))[1]
+
+
+def test_int96_timestamps_that_would_wrap_are_not_scanned(tmp_path):
+    table = pa.table({"t": [pd.Timestamp("9999-12-31")]})
+    parquet.write_table(table, "t.parquet", flavor="spark")
+    files = [File.of(source) for source in local_sources("t.parquet", Options().guard)]
+    with pytest.raises(NotScannedError, match="INT96"):
+        scan_parquet(files, Options(), tmp_path)

@@ -32,8 +32,8 @@ class AddColumn(TableStep):
 
     - **Operators**: `+ - * / // % ^`, `= != < <= > >=`, `and or not`, `in (1, 2)`
     - **As in SQL**: `between 1 and 3`, `is null`, `case when … then … else … end`, and `like` or
-      `ilike`, as in `name like "A%"`. A missing value is neither `like` nor `not like` a pattern,
-      but unlike in SQL it passes `!=`, `not in` and other negated comparisons
+      `ilike`, as in `name like "A%"`. A missing value fails `like`, `between` and their negations,
+      but unlike in SQL it passes `!=`, `not in`, and `not` before any other condition
     - **Conditionals**: `if`, `coalesce`, `is_empty`, `min`, `max`
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
       `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`

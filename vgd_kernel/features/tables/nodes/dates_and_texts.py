@@ -171,6 +171,12 @@ class DatesAndTexts(TableStep):
             return
         table.need([self.column], "column")
         target = self.to.strip() or self.column
+        is_split = self.action in ("rows", "split") and self.separator.strip() == ","
+        if is_split and table.kind(self.column) == "number":
+            table.warn(
+                f'Column "{self.column}" holds numbers, so it has no commas to split at. If '
+                '"10,20" was read as one number, set the column type to text in "read table".'
+            )
         if self.action == "rows":
             source = f"{texts(table, self.column)}, {literal(self.separator)}"
             source = table.column(self.column) if _has_lists(table, self.column) else source
@@ -200,6 +206,11 @@ class DatesAndTexts(TableStep):
                 )
             return f"{dates.code}.dt.strftime({literal(self.format)})"
         if self.action == "period":
+            if self.period == "hour" and dates.has_zone:
+                scope.table.warn(
+                    f'The hours of column "{self.column}" are local times without a zone, so an '
+                    'hour that the clocks repeat becomes one. To keep the zone, use "resample".'
+                )
             local = f"{dates.code}.dt.tz_localize(None)"
             return f"{local}.dt.to_period({literal(_PERIODS[self.period])}).dt.start_time"
         try:

@@ -143,7 +143,7 @@ class FilterRows(TableStep):
 
     Choose a column, a condition and a value for each **rule**. *Contains*, *starts with* and *ends
     with* are case-insensitive. Write dates as `2024-01-31`; a date matches the entire day. An empty
-    cell matches only *is empty* and negated conditions.
+    cell matches only *is empty* and negated conditions, except `not between` and `not like`.
 
     For more complex conditions, write an **expression**: `price * quantity > 100 and city in
     ("Bonn", "Lyon")`. Put column names that contain spaces in backticks. See *add column* for the

@@ -15,7 +15,7 @@ import polars as pl
 import pyarrow as pa
 from pyarrow import parquet
 
-from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.files import int96_unit, read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import folder_name, value_text
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
@@ -39,6 +39,8 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
     rows, columns = 0, None
     for file in files:
         options.progress(f"checking {file.name}")
+        if int96_unit(file.at(file.path)) != "ns":
+            raise NotScannedError(f"{file.name} has INT96 timestamps before 1677 or after 2262.")
         with parquet.ParquetFile(file.path, buffer_size=2**16, pre_buffer=False) as source:
             schema, count = source.schema_arrow, source.metadata.num_rows
             own = _columns(schema, file, is_alone=len(files) == 1)

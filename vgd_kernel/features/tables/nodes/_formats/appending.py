@@ -5,10 +5,14 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
+from typing import Any
 
 import pandas as pd
+import pyarrow as pa
+import pyarrow.compute as pc
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
 from vgd_kernel.features.tables.nodes._formats.dates import align_zones
@@ -19,6 +23,11 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import (
     json_text,
     write_arrow,
     write_text,
+)
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    from_arrow,
+    to_arrow,
+    with_string_types,
 )
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
 from vgd_kernel.features.tables.nodes._table import kind_of
@@ -34,9 +43,7 @@ def append(frame: pd.DataFrame, old: Path, path: Path, options: Options) -> list
         ValueError: The rows do not fit the file.
     """
     if options.format in ("parquet", "feather"):
-        both = _below(read_table(str(old), options).frame, frame)
-        write_arrow(both, path, options.format)
-        return []
+        return _append_arrow(frame, read_table(str(old), options).frame, path, options.format)
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()
     if options.format == "csv":
@@ -71,8 +78,42 @@ def in_order_of(frame: pd.DataFrame, names: Sequence[str]) -> pd.DataFrame:
     return frame.iloc[:, [actual.index(name) for name in expected]]
 
 
-def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
+def cast_exactly(cells: Any, kind: Any) -> Any:
+    """Return an Arrow column in a related type; None if a value or a local time would change."""
+    if cells.null_count == len(cells):
+        return pa.nulls(len(cells), kind)
+    with suppress(pa.ArrowException):
+        cast = cells.cast(kind)
+        clocks = map(pc.local_timestamp, (cells, cast))
+        is_moved = getattr(kind, "tz", None) and pc.any(pc.not_equal(*clocks)).as_py()
+        is_inexact = pa.types.is_decimal(kind) and pa.types.is_floating(cells.type)
+        back = (cast.cast(pa.string()) if is_inexact else cast).cast(cells.type)
+        if _family(kind) == _family(cells.type) and back == cells and not is_moved:
+            return cast
+    return None
+
+
+def _family(kind: Any) -> tuple[str, bool]:
+    return kind_of(from_arrow(pa.table({"": pa.nulls(0, kind)}))[""]), not getattr(kind, "tz", None)
+
+
+def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format: str) -> list[str]:
+    """Add rows in the types of the file, where no value changes; warn of the rest."""
     frame = in_order_of(frame, list(before.columns)).set_axis(before.columns, axis=1)
+    schema = to_arrow(before).schema
+    for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):
+        if cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
+            frame[name] = from_arrow(pa.table({"": cast}))[""].array
+    write_arrow(both := with_string_types(_below(before, frame), [before]), path, format)
+    return [
+        f"Column {quoted(old.name)} was {old.type} in the file and is now {new.type}, to hold the "
+        'new rows. To keep the type, set it in "read table".'
+        for old, new in zip(schema, to_arrow(both).schema, strict=True)
+        if old.type not in (new.type, pa.null())
+    ]
+
+
+def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
     for name in before.columns:
         old, new = before[name], frame[name]
         if not old.count() or not new.count() or old.dtype == new.dtype:

@@ -160,7 +160,8 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         if format == "feather":
             frame: pd.DataFrame = from_arrow(feather.read_table(source.path))
         elif options.most_rows and parquet.read_metadata(source.path).num_rows > options.most_rows:
-            with parquet.ParquetFile(source.path) as file:
+            unit = int96_unit(source)
+            with parquet.ParquetFile(source.path, coerce_int96_timestamp_unit=unit) as file:
                 frame = from_arrow(next(file.iter_batches(options.most_rows)))
             reading.is_cut = True
         else:
@@ -188,16 +189,33 @@ def convert_columns(
             frame[name] = to_series(typed.values).set_axis(frame.index)
 
 
+def int96_unit(source: Source) -> str:
+    """Return the unit for a file's INT96 timestamps: "ns" wraps around outside 1677 to 2262."""
+    from pyarrow import parquet
+
+    with parquet.ParquetFile(source.path, coerce_int96_timestamp_unit="us") as file:
+        if names := [column.path for column in file.schema if column.physical_type == "INT96"]:
+            with parquet.ParquetFile(source.path) as usual:
+                schema = usual.read_row_groups([], names).schema
+            for batch in file.iter_batches(columns=names):
+                try:
+                    batch.cast(schema)
+                except pa.ArrowInvalid:
+                    return "us"
+    return "ns"
+
+
 def _read_parquet(source: Source) -> Any:
     """Return an Arrow table; for a small file, a dataset and threads cost more than reading."""
     from pyarrow import parquet
 
-    if source.path.stat().st_size < _SMALL_BYTES:
-        with parquet.ParquetFile(source.path, pre_buffer=False) as file:
+    path, unit = source.path, int96_unit(source)
+    if path.stat().st_size < _SMALL_BYTES:
+        with parquet.ParquetFile(path, pre_buffer=False, coerce_int96_timestamp_unit=unit) as file:
             table = file.read(use_threads=False)
         if len(set(table.column_names)) == table.num_columns:  # a dataset refuses repeated names
             return table
-    return parquet.read_table(source.path, partitioning=None)
+    return parquet.read_table(path, partitioning=None, coerce_int96_timestamp_unit=unit)
 
 
 def _adds_up(

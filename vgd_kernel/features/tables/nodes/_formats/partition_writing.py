@@ -14,7 +14,8 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, quoted
+from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import (
     folder_name,
     typed_values,
@@ -23,7 +24,6 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
 from vgd_kernel.features.tables.nodes._formats.script_writing import plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import spell_cell
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.system.files import replace_file
@@ -50,6 +50,11 @@ def write_partitions(
     try:
         folder.mkdir(parents=True, exist_ok=True)
         old = set(filter(_is_table, partition_files(folder, options.guard)))
+        for parent in sorted({x.parent.relative_to(folder) for x in old if style.appends}):
+            keys = [part.partition("=")[0] for part in parent.parts if "=" in part]
+            if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:
+                text = f"The folder is partitioned by {listed(keys)}. Append with these, in order."
+                raise TableError(text, field="partitionBy")
         models = (x for x in old if style.appends and x.suffix == suffix and format == "parquet")
         model = min(models, default=None)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
@@ -94,12 +99,8 @@ def _conform(draft: Path, model: Path) -> list[str]:
     with draft.open("rb") as file:
         table = parquet.read_table(file).replace_schema_metadata()
     for at, name in enumerate(new):
-        with contextlib.suppress(pa.ArrowException, KeyError):
-            cells, kinds = table[name], (old[name], new[name])
-            is_empty = cells.null_count == len(cells)
-            cast = pa.nulls(len(cells), old[name]) if is_empty else cells.cast(old[name])
-            if is_empty or (len(set(map(_family, kinds))) == 1 and cast.cast(new[name]) == cells):
-                table, new[name] = table.set_column(at, name, cast), old[name]
+        if name in old and (cast := cast_exactly(table[name], old[name])) is not None:
+            table, new[name] = table.set_column(at, name, cast), old[name]
     parquet.write_table(table, draft)
     return [
         f"Column {quoted(name)} is {old.get(name, 'missing')} in the folder but "
@@ -108,10 +109,6 @@ def _conform(draft: Path, model: Path) -> list[str]:
         for name in old | new
         if old.get(name) != new.get(name) and not name.startswith("__index_level_")
     ]
-
-
-def _family(kind: Any) -> tuple[str, Any]:
-    return kind_of(from_arrow(pa.table({"": pa.nulls(0, kind)}))[""]), getattr(kind, "tz", None)
 
 
 def _is_table(path: Path) -> bool:

@@ -7,6 +7,7 @@ import re
 import sqlite3
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
+from decimal import Decimal
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -26,6 +27,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
     TableError,
+    digits_of,
     file_rows,
     listed,
     quoted,
@@ -57,11 +59,26 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
     reading.guesses["encoding"] = reading.arguments["encoding"] = encoding
     text = decoded(data, encoding)
     report_encoding(data, encoding, options, reading)
+    cells = _parse(text, None, options, reading)
+    names = {name for name, kind in options.types.items() if kind == "text" or digits_of(kind)}
+    if names := names & {column.name for column in cells.columns if column.values is not None}:
+        exact = _parse(text, _float_or_digits, options, Reading(guesses=dict(reading.guesses)))
+        if exact.rows == cells.rows:
+            pairs = zip(cells.columns, exact.columns, strict=True)
+            cells.columns = [new if old.name in names else old for old, new in pairs]
+    return cells
+
+
+def _float_or_digits(text: str) -> float | str:
+    return float(text) if Decimal(repr(float(text))) == Decimal(text) else text
+
+
+def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
     try:
         if reading.guesses["format"] != "jsonl" or text.lstrip().startswith("["):
             reading.guesses["format"] = "json"
             try:
-                return _cells(json.loads(text), options, reading)
+                return _cells(json.loads(text, parse_float=real), options, reading)
             except json.JSONDecodeError as error:
                 if error.msg != "Extra data" or text.lstrip()[0] != "{":
                     raise TableError(
@@ -69,7 +86,7 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
                         f"({error.msg}). Fix the file."
                     ) from None
         reading.guesses["format"] = "jsonl"
-        lines = dict(_lines(text, options, reading))
+        lines = dict(_lines(text, real, options, reading))
         if not lines:
             raise TableError("no line contains a JSON object; expected one object per line.")
         return _of_objects(list(lines.values()), list(lines), options)
@@ -79,13 +96,13 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
         ) from None
 
 
-def _lines(text: str, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
+def _lines(text: str, real: Any, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
     broken: list[int] = []
     first: dict[int, list[str]] = {}
     for number, line in enumerate(text.split("\n" if "\n" in text else "\r"), 1):
         if line.strip():
             try:
-                row = json.loads(line)
+                row = json.loads(line, parse_float=real)
             except json.JSONDecodeError:
                 row = None
             if isinstance(row, dict):

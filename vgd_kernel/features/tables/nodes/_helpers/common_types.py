@@ -110,6 +110,10 @@ def common_type(*columns: Any) -> list[Any]:
             dtype = common_dtype(*(allow_gaps(x.head(0)) if has_gaps else x for x in chosen))
             if dtype != "object" and (dtype.kind != "f" or all(map(fits_floats, filled))):
                 return [as_type(each, dtype) for each in columns]
+    is_time = all(each.dtype.name.startswith("datetime64") for each in columns)
+    fine = [each for each in columns if is_time and each.dt.unit == "ns"]
+    if fine and not any(each.dt.nanosecond.any() for each in fine):  # "ns" ends in 2262
+        return common_type(*(each.dt.as_unit("us") for each in columns))
     return [as_objects(each.to_frame()).iloc[:, 0].astype(object) for each in columns]
 
 
