@@ -27,5 +27,8 @@ def export_lazily(package: str, names: dict[str, str]) -> None:
             if not (name in modules and isinstance(value, ModuleType)):
                 super().__setattr__(name, value)
 
+        def __reduce__(self) -> tuple[Any, ...]:
+            return importlib.import_module, (package,)  # cloudpickle knows only plain modules
+
     sys.modules[package].__class__ = Package
     namespace.update(__getattr__=look_up, __dir__=lambda: sorted({*namespace, *modules}))
