@@ -35,7 +35,7 @@ def test_a_setting_that_the_server_would_ignore_is_refused():
     server = software(types=["range"])
     default = server["types"][0]["defaults"].pop("round")
     check(server, type="range", round=default)
-    with pytest.raises(FlowError, match='ignore the field "round" of node "range .a."'):
+    with pytest.raises(FlowError, match=r'ignore the field "round" of node "range \(a\)"'):
         check(server, type="range", round=True)
 
 
