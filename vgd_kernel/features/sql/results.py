@@ -26,7 +26,7 @@ _CHANGES = {
     "JSON STRING": 'has JSON strings such as "1", which lose their quotes and so their type',
     "JSON DECIMAL": "has JSON numbers with more digits than a float",
 }
-"""What a driver reports in place of a type if it has changed values."""
+"""Type markers that a driver reports for columns whose values it has changed."""
 
 _DIFFERENCES = {
     ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
