@@ -326,6 +326,7 @@ class Gateway:
         is_current = item is not None and item.revision == row.revision
         is_reported = is_current and all(
             copy.phase == "running"
+            and all(fault.kind != "starting" for fault in copy.faults)  # routes may yet come
             and (worker := self._workers.get(copy.address)) is not None
             and copy.id in worker.claims
             for copy in copies
