@@ -154,7 +154,7 @@ def test_a_run_its_errors_and_the_death_of_its_kernel_show_on_the_canvas(
     expect(state).to_have_attribute("data-verdict", "failed")
     picture(page, "canvas-error")
     editor.get_by_test_id("tool-stop").click()
-    expect(state).to_have_text("1 node failed")
+    expect(state).to_have_text(re.compile(r"^“.+” failed$"))
 
     # 4. A node with a wrong field is marked, and the others run.
     run_cell(page, 3)

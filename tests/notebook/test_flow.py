@@ -140,7 +140,8 @@ def test_a_field_with_a_typing_error_is_refused(flow: Flow) -> None:
 
 def test_a_wire_needs_an_output_and_an_input(flow: Flow) -> None:
     with pytest.raises(
-        UnknownNodeError, match=r'Output 3 does not exist on python "double", which has 1\.'
+        UnknownNodeError,
+        match=r'Output 3 does not exist on the python node "double", which has 1\.',
     ):
         flow["double"][3] >> flow["out"]
     with pytest.raises(

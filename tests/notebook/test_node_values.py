@@ -256,3 +256,12 @@ def test_messages_that_a_busy_debug_node_has_displaced_are_a_warning(flow, caplo
         assert run.wait(60)
         run.values("rare")
         assert ('"rare" may be missing' in caplog.text) == is_warned
+
+
+def test_errors_call_a_node_what_the_canvas_calls_it(flow):
+    node = flow.add("delay", pauseType="delay", timeout="3", timeoutUnits="seconds")
+    run = flow.run()
+    with pytest.raises(FlowError, match='Node "delay 3s" has sent nothing'):
+        run.output(node, timeout_s=0)
+    with pytest.raises(FlowError, match='Node "delay 3s" has received nothing'):
+        run.input(node, timeout_s=0)

@@ -34,6 +34,7 @@ from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of,
 from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.python.environment import declarations
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
@@ -438,7 +439,7 @@ class LiveRun(ExtendedRun):
             logging.getLogger(__name__).warning(
                 "Earlier messages of %s may be missing: a run keeps its last 10,000 debug messages "
                 "and log lines, up to 1 GiB. To keep all, write them to a file.",
-                f'node "{node}"' if node else "the debug nodes",
+                f'node "{entry_name(entry)}"' if entry else "the debug nodes",
             )
         return Messages(self._so_far(id), partial(self._subscribe, id))
 
@@ -513,9 +514,10 @@ class LiveRun(ExtendedRun):
         """
         node, port = id_or_name(node), port or getattr(node, "port", 0)
         data = self._node_data(node, timeout_s, lambda data: any(x.count for x in data.outputs))
-        retained = node_values.output_of(data, node, port, number)
+        name = node_values.name_in_errors(self.document, node)
+        retained = node_values.output_of(data, name, port, number)
         if number is None and data.errors and data.errors[-1].time_s > retained.time_s:
-            text = f'Node "{node}" failed after it sent this value: {data.errors[-1].text}'
+            text = f'Node "{name}" failed after it sent this value: {data.errors[-1].text}'
             warnings.warn(text, stacklevel=2)
         return _value_of(retained, whole=message)
 
@@ -547,19 +549,21 @@ class LiveRun(ExtendedRun):
         if origin and origin in self._run.containers:  # its messages come from the nodes inside
             inner = (each.sender for each in data.inputs if each.sender.startswith(f"{origin}-"))
             origin = next(inner, origin)
-        return _value_of(node_values.input_of(data, node, origin, number), whole=message)
+        name = node_values.name_in_errors(self.document, node)
+        return _value_of(node_values.input_of(data, name, origin, number), whole=message)
 
     def _node_data(
         self, node: str, timeout_s: Duration, has_value: Callable[[NodeData], bool]
     ) -> NodeData:
         id = node_values.running_id(self.document, node_values.meant(self.document, node))
+        name = node_values.name_in_errors(self.document, node)
         retention = self.inspection.retention
 
         def read() -> NodeData:
             if retention.run_id != self._run.id:
                 raise FlowError("The flow has run again since. Only its last run has data.")
             retention.renew()
-            return node_values.data_of(retention, id, node)
+            return node_values.data_of(retention, id, name)
 
         self._start_first_steps()
         if not (self._running and to_seconds(timeout_s)) or self.wait(timeout_s):
@@ -571,14 +575,14 @@ class LiveRun(ExtendedRun):
             while not engine_loop().watch(self._run.settled(0.5), lambda: show(self._received())):
                 data, is_late = engine_loop().call(read), time.monotonic() > deadline_s
                 if had_value or (is_late and has_value(data)):
-                    text = f'The flow is still working, so node "{node}" may get a newer value.'
+                    text = f'The flow is still working, so node "{name}" may get a newer value.'
                     warnings.warn(f"{text} {advice}", stacklevel=3)
                     return data
                 if data.errors and not has_value(data):
                     break
                 if is_late:
                     raise FlowError(
-                        f'The flow is still working, and node "{node}" has no value yet. {advice}'
+                        f'The flow is still working, and node "{name}" has no value yet. {advice}'
                     )
         return engine_loop().call(read)
 

@@ -18,6 +18,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.model.registry import entry_name, mention
 from vgd_kernel.notebook import node_methods
 from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.dependencies import Dependencies, namespace_of, refused, whole_source_of
@@ -202,13 +203,13 @@ def check_ports(source: NodeRef, target: NodeRef) -> None:
     if not 0 <= source.port < count:
         advice = "Outputs are numbered from 0" if count else "Branch from the node before it"
         raise UnknownNodeError(
-            f'Output {source.port} does not exist on {source.entry["type"]} "{source.id}", '
+            f"Output {source.port} does not exist on {mention(source.entry)}, "
             f"which has {count}. {advice}; if the node has an outputs field, you can increase it."
         )
     if receiving is not None and not receiving.spec.inputs:
         raise UnknownNodeError(
-            f'The {target.entry["type"]} node "{target.id}" has no input. Reverse the wire, or '
-            "connect it to a different node."
+            f'The {target.entry["type"]} node "{entry_name(target.entry)}" has no input. Reverse '
+            "the wire, or connect it to a different node."
         )
 
 

@@ -15,6 +15,7 @@ from typing import Any
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
@@ -53,6 +54,12 @@ def running_id(document: FlowDocument, node: str) -> str:
         choices = ", ".join(f'"{path_of(document, id)}"' for id in dict.fromkeys(matches))
         raise UnknownNodeError(f'"{node}" matches several nodes. Use one of {choices}.')
     return str(document.find(node)["id"])
+
+
+def name_in_errors(document: FlowDocument, node: str) -> str:
+    """Return the label of a node that is named by its ID; any other spelling stays."""
+    node = meant(document, node)
+    return entry_name(document.entry(node)) if node in document else node
 
 
 def path_of(document: FlowDocument, id: str) -> str:

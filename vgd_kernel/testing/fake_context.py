@@ -281,6 +281,10 @@ class FakeContext(CooperationMixin):
         """Return only this node, to which no wire leads."""
         return {self.id: UpstreamNode(self.name, None)}
 
+    def label_of(self, node: str) -> str:
+        """Return the ID: there are no other nodes."""
+        return node
+
     def receivers(self, node: str) -> list[tuple[str, Any]]:
         """Return no nodes: the wires end in `sent`."""
         return []

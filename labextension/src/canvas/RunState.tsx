@@ -2,6 +2,7 @@
 
 import type { JSX } from 'react';
 import type { Entry } from '../model/entry.js';
+import { nodeLabel } from '../model/labels.js';
 import { causesOf } from '../model/problems.js';
 import { useEditor, useLive } from './context.js';
 
@@ -16,15 +17,17 @@ export function useWarnedNodes(): Entry[] {
 }
 
 export function RunState(): JSX.Element | null {
-  const { live, ui, actions } = useEditor();
+  const { live, ui, actions, store, palette } = useEditor();
   const { running, waits, degraded, where, message, problems, edited } = useLive(
     live,
-    store => store.state(),
+    view => view.state(),
     'state'
   );
   const errors = causesOf(problems).filter(({ severity }) => severity === 'error').length;
-  const [failed, ...moreFailed] = useLive(live, store => store.failures(), 'failures').keys();
-  const verdict = useLive(live, store => store.verdict(), 'state');
+  const [failed, ...moreFailed] = useLive(live, view => view.failures(), 'failures').keys();
+  const culprit = failed === undefined ? undefined : store.getSnapshot().byId.get(failed);
+  const who = culprit ? `“${nodeLabel(culprit, palette.get(culprit.type))}”` : '1 node';
+  const verdict = useLive(live, view => view.verdict(), 'state');
   const [warned, ...moreWarned] = useWarnedNodes();
   const place = where === 'deployment' ? 'Deployed' : 'Running';
   // a refusal repeats the problems, which the Problems panel already lists
@@ -80,7 +83,7 @@ export function RunState(): JSX.Element | null {
             actions.goTo(failed);
           }}
         >
-          {moreFailed.length === 0 ? '1 node failed' : `${moreFailed.length + 1} nodes failed`}
+          {moreFailed.length === 0 ? `${who} failed` : `${moreFailed.length + 1} nodes failed`}
         </button>
       )}
     </span>

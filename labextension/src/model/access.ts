@@ -15,7 +15,7 @@ export function reachLines(reach: Rest.Reach): Line[] {
     reach.nodes
       .filter(node => node.kinds.includes(kind))
       .filter(node => (kind === 'files' ? [...node.read, ...node.write] : node.hosts).length === 0)
-      .map(node => node.name || node.type);
+      .map(node => node.label ?? (node.name || node.type));
   return lines([
     ['Reads', reach.read],
     ['Writes', reach.write],

@@ -27,7 +27,7 @@ def snapshot(time_s, **flows):
         samples += [Sample(f"vgd_flow_{name}", of, value) for name, value in gauges.items()]
         samples += [
             Sample("vgd_copy_up", of | {"worker": "w"}, 1),
-            Sample("vgd_node_info", node | {"name": "parse", "type": "json"}, 1),
+            Sample("vgd_node_info", node | {"name": "parse", "type": "json", "label": "parse"}, 1),
         ]
         increases += [
             Sample("vgd_flow_inputs_total", of, 100),

@@ -22,7 +22,7 @@ def test_a_missing_config_node_is_named_with_its_field(findings):
 def test_a_config_node_of_another_type_is_an_error(findings):
     tls = {"id": "t", "type": "tls-config"}
     ((_, _, _, seen),) = findings("missing-config", mqtt(broker="t"), tls)
-    assert seen == '"t" is a tls-config node'
+    assert seen == '"tls-config (t)" is a tls-config node'
 
 
 def test_only_a_config_node_that_is_needed_must_be_chosen(findings):

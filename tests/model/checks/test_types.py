@@ -21,7 +21,7 @@ def test_a_wire_that_cannot_fit_names_source_port_and_types(findings, kind, type
         "type-mismatch", inject(kind, "x"), node("x", type)
     )
     assert (source, field, severity) == ("i", "wires.0", "error")
-    assert f'The wire to "x" ({type}) sends msg.payload as ' in seen
+    assert f'The wire to the {type} node "x" sends msg.payload as ' in seen
 
 
 @pytest.mark.parametrize("kind", ["str", "json", "jsonata", "flow", "date"])
@@ -70,7 +70,9 @@ def test_a_type_goes_through_subflows_in_subflows(findings):
 
     taking = [subflow("S", "c", "c"), node("c", "csv", z="S"), node("s", "subflow:S")]
     found = findings("type-mismatch", inject("num", "s"), *taking)
-    assert [(source, seen[:16]) for source, *_, seen in found] == [("i", 'The wire to "s" ')]
+    assert [(source, seen.partition(" sends")[0]) for source, *_, seen in found] == [
+        ("i", 'The wire to the subflow node "s"')
+    ]
 
 
 def test_a_property_may_be_named_by_a_field():

@@ -243,7 +243,7 @@ describe('errors and warnings', () => {
     expect(shown()).toEqual(['400 rows', 'green', 'false']);
     tell([log('error', 'No such file')], { nodes: { a: { received: 2, sent: [1], errors: 1 } } });
     expect(shown()).toEqual(['No such file', 'red', 'true']);
-    expect(screen.getByTestId('failed-nodes').textContent).toBe('1 node failed');
+    expect(screen.getByTestId('failed-nodes').textContent).toBe('“Alpha” failed');
     expect(screen.getByTestId('log-line').querySelector('i')?.style.background).toContain('error');
     tell([], { nodes: { a: { received: 3, sent: [2], errors: 1 } } });
     expect(shown()).toEqual(['400 rows', 'green', 'false']);

@@ -37,6 +37,7 @@ from vgd_kernel.model.llm.questions import AnswerHandler, Question
 from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.runtime.buffering import Deliveries, Release
 from vgd_kernel.model.runtime.platform_context import StreamObserver, UpstreamNode
 from vgd_kernel.model.security.confinement import TRUSTED
@@ -406,6 +407,12 @@ class NodeContext(CooperationMixin):
         self.on_uncaught(call)
         self._world.reports.caught.append(on_caught)
         self.on_close(lambda: self._world.reports.caught.remove(on_caught))
+
+    def label_of(self, node: str) -> str:
+        plan = self._world.plan
+        if node in plan.nodes:
+            return plan.nodes[node].label
+        return entry_name(plan.document.entry(node)) if node in plan.document else node
 
     def receivers(self, node: str) -> list[tuple[str, Node | None]]:
         plans = self._world.plan.nodes

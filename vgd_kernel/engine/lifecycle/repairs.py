@@ -38,11 +38,11 @@ class Repairs:
         """
         async with self._deployer.lock:
             scope = self._scope(id)
-            config = self._world.nodes[id].plan.config
-            if config is None or config.spec.config:
+            plan = self._world.nodes[id].plan
+            if plan.config is None or plan.config.spec.config:
                 raise FlowError(
-                    f'"{id}" is a config node or a subflow and cannot be restarted by itself. '
-                    "Restart the replica instead."
+                    f'"{plan.label}" is a config node or a subflow and cannot be restarted by '
+                    "itself. Restart the replica instead."
                 )
             if reset:
                 self._contexts_before[id] = self._world.contexts.read(scope)

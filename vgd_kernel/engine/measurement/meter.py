@@ -131,6 +131,7 @@ def _row(
         buckets = [now - before for now, before in pairs]
     return {
         "name": node.name,
+        "label": node.display_name,
         "type": node.type,
         "received": counters.received - received,
         "sent": max(0, sum(counters.sent) - sent),  # a deployment may take ports away

@@ -16,6 +16,7 @@ from typing import Any, Literal, Protocol, get_args, runtime_checkable
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.llm.tools import Tool
+from vgd_kernel.model.runtime.platform_context import platform
 
 Turn = dict[str, Any]
 """One message of a conversation, as plain data.
@@ -272,6 +273,7 @@ def model_client(ctx: Context, node: str) -> ModelClient:
     """
     client: ModelClient | None = ctx.shared(node)
     if client is None:
-        seen = f'The chat model "{node}" is not running' if node else "No model is selected"
+        label = platform(ctx).label_of(node)
+        seen = f'The chat model "{label}" is not running' if node else "No model is selected"
         raise FlowError(f"{seen}. Select or fix the chat model in the form.")
     return client

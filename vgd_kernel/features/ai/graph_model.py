@@ -18,7 +18,7 @@ from vgd_kernel.model.document.graphs import DONE, GraphShape
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Receive
-from vgd_kernel.model.registry import has_type, installed
+from vgd_kernel.model.registry import entry_name, has_type, installed
 
 GRAPH_TYPE, STEP_TYPE = "langgraph", "graph step"
 
@@ -164,8 +164,8 @@ def side_entrances(flow: Expanded) -> Iterator[Problem]:
                         type=entry["type"],
                         field="wires",
                         seen=(
-                            f'A wire leads directly to "{target}", which is a step in the graph '
-                            f'of "{start}"'
+                            f'A wire leads directly to "{entry_name(flow.nodes[target])}", which '
+                            f'is a step in the graph of "{entry_name(flow.nodes[start])}"'
                         ),
                         expected="",
                         action=(

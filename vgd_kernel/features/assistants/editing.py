@@ -17,7 +17,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.field_modes import layout_of, with_implied_modes
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
-from vgd_kernel.model.registry import Registry, has_type
+from vgd_kernel.model.registry import Registry, entry_name, has_type
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.model.security.literal_secrets import literals_in, references_in
 from vgd_kernel.model.security.secret_stripping import with_secrets
@@ -196,4 +196,4 @@ def _wires(id: str, wires: Any, *, has_one_output: bool) -> list[list[str]]:
 
 def _refuse_sandbox(entry: Mapping[str, Any]) -> None:
     if has_type(entry, SANDBOX_TYPE):
-        raise FlowError(f'Only the user can change the sandbox "{entry["id"]}".')
+        raise FlowError(f'Only the user can change the sandbox "{entry_name(entry)}".')

@@ -17,6 +17,7 @@ from vgd_kernel.model.catalog.community import Guest, RunView
 from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, config_references
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.runtime.platform_context import PlatformContext
 from vgd_kernel.model.telemetry.events import StatusFill
 from vgd_kernel.services.nodejs.process import Ending
@@ -232,7 +233,8 @@ class HostedNodes:
                 if id not in failures and (need := unmet.get(hosted.package)):
                     hosted.ctx.log(f"{need}; it may not work.", level="warn")
         for id in failures.keys() - self.by_id.keys():
-            self._view.log("error", f'The config node "{id}" in Node.js: {failures[id]}')
+            name = entry_name(entries[id]) if id in entries else id
+            self._view.log("error", f'The config node "{name}" in Node.js: {failures[id]}')
 
     def _started(self, hosted: HostedNode, entry: Entry, failure: str) -> None:
         present = entry.get("credentials") or {}
@@ -277,11 +279,7 @@ class HostedNodes:
             if is_cause or delivery.ends >= MAX_EXITS:
                 hosted = self.by_id.get(guilty.node if guilty and is_cause else "", delivery.hosted)
                 hosted.ctx.status("red", "ring", reason)
-                who = (
-                    "this node"
-                    if hosted is delivery.hosted
-                    else f'"{hosted.ctx.name or hosted.ctx.id}"'
-                )
+                who = "this node" if hosted is delivery.hosted else f'"{hosted.ctx.label}"'
                 delivery.give_up(
                     f"{reason} while {who} was processing the message, so the message failed."
                 )

@@ -18,7 +18,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.registry import installed
+from vgd_kernel.model.registry import entry_name, installed
 from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
@@ -104,7 +104,8 @@ class Renewals:
                 renewals = _renewals(id, stored) | {self._digest(id): renewal}
                 self._store.replace(stored | {_PLACE + id: {_FIELD: json.dumps(renewals)}})
         except PlatformError as error:
-            self._view.log("error", f'The new credentials of node "{id}" were not saved. {error}')
+            name = entry_name(entry) if (entry := self._view.entries().get(id)) else id
+            self._view.log("error", f'The new credentials of node "{name}" were not saved. {error}')
 
     def _newest(self, id: str, stored: Mapping[str, Mapping[str, str]]) -> Values:
         copies = [_renewals(id, stored).get(self._digest(id))]

@@ -940,6 +940,7 @@ components:
               node: {type: string}
               type: {type: string}
               name: {type: string}
+              label: {type: string, description: The node's label on the canvas.}
               kinds: {type: array, items: {enum: [files, network, processes]}}
               read: {type: array, items: {type: string}}
               write: {type: array, items: {type: string}}
@@ -954,6 +955,7 @@ components:
               node: {type: string}
               type: {type: string}
               name: {type: string}
+              label: {type: string, description: The node's label on the canvas.}
               kind: {enum: [read, write, host, node], description: The kind of grant that is missing.}
               value: {type: string, description: The value to grant. Empty if it comes only from messages.}
               message: {type: string}

@@ -209,6 +209,6 @@ def _nodes(
         last = None
         if failures and "cause" in error:
             last = LastFailure(error["time"], snapshot.elapsed_s / failures, error["cause"])
-        label = info.labels["name"] or id
+        label = info.labels["label"]
         nodes[id] = NodeReading(label, messages, failures, error.get("text", ""), last)
     return nodes

@@ -9,6 +9,7 @@ from vgd_kernel.model.checks.reachability import steps_of
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.registry import entry_name
 
 
 def check_agents(view: View) -> Iterator[Problem]:
@@ -21,7 +22,8 @@ def check_agents(view: View) -> Iterator[Problem]:
 def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
     for id in getattr(view.configs.get(agent["id"]), "tools", ()):
         if id not in view.document or not view.runs(view.document.entry(id)):
-            seen, expected = f'The tool "{id}" is disabled or not in the flow', ""
+            name = entry_name(view.document.entry(id)) if id in view.document else id
+            seen, expected = f'The tool "{name}" is disabled or not in the flow', ""
             action = f"Remove it from the {agent['type']}'s tools; calls of it fail."
             yield make_problem(
                 agent, "tools", seen, expected, action, code="missing-link", severity="error"

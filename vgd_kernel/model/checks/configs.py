@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import strings_in
 from vgd_kernel.model.node import config_references
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import entry_name, has_type
 
 
 def check_configs(view: View) -> Iterator[Problem]:
@@ -34,7 +34,8 @@ def _reference(
     elif id not in view.document:
         seen = f'The config node "{id}" is not in the flow'
     elif not _fits(view, entry, view.document.entry(id), config_type):
-        seen = f'"{id}" is a {view.document.entry(id)["type"]} node'
+        other = view.document.entry(id)
+        seen = f'"{entry_name(other)}" is a {other["type"]} node'
     else:
         seen = ""
     if not seen:

@@ -10,6 +10,7 @@ from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.wiring import links_of, wires_of
 from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.registry import mention
 
 DEPTH = 50
 """The number of nodes that a type is traced back through before it counts as unknown."""
@@ -24,12 +25,11 @@ def check_types(view: View) -> Iterator[Problem]:
             for name, accepted in types.input_types(target):
                 sent = types.output_types(source, name)
                 if sent and sent.isdisjoint(accepted):
-                    kind = view.document.entry(target)["type"]
+                    receiver = mention(view.document.entry(target))
                     yield make_problem(
                         entry,
                         f"wires.{port}",
-                        f'The wire to "{target}" ({kind}) sends msg.{name} as '
-                        f"{' or '.join(sorted(sent))}",
+                        f"The wire to {receiver} sends msg.{name} as {' or '.join(sorted(sent))}",
                         " or ".join(accepted),
                         "Convert the value first, or connect a different node.",
                         code="type-mismatch",

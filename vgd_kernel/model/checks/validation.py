@@ -36,7 +36,7 @@ from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, 
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import FindService, Node
 from vgd_kernel.model.python.libraries import need_libraries
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.registry import Registry, entry_name
 
 REST_RUNS = "The node is skipped and the rest of the flow runs"
 """A phrase in a problem's action, which is replaced if the flow does not start."""
@@ -207,10 +207,11 @@ def _missing_outputs(
         return
     for port, target in wires_of(entry):
         if port >= count and target in document:
+            receiver = entry_name(document.entry(target))
             yield make_problem(
                 entry,
                 f"wires.{port}",
-                f'Output {port} is wired to "{target}", but the node has no such output',
+                f'Output {port} is wired to "{receiver}", but the node has no such output',
                 "",
                 "Move the wire to an output that exists, or remove it. The first one is 0.",
                 code="config",

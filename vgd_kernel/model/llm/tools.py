@@ -23,6 +23,7 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
 
 Effect = Literal["reads", "changes", "asks"]
@@ -218,8 +219,9 @@ async def tools_of(
         toolbox = ctx.shared(node)
         if not isinstance(toolbox, Toolbox):
             raise FlowError(
-                f'Node "{node}" does not provide a tool. Make sure that it is an enabled tool '
-                "node on the same worker, or remove it from the list of tools."
+                f'Node "{platform(ctx).label_of(node)}" does not provide a tool. Make sure that '
+                "it is an enabled tool node on the same worker, or remove it from the list of "
+                "tools."
             )
         try:
             tools = await toolbox.tools()

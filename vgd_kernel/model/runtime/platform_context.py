@@ -194,6 +194,9 @@ class PlatformContext(Context, Protocol):
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
         """Like `on_uncaught`, plus caught errors if no catch node leads to a return."""
 
+    def label_of(self, node: str) -> str:
+        """Return another node's name in messages, or its ID if the flow has no such node."""
+
     def receivers(self, node: str) -> Sequence[tuple[str, Node | None]]:
         """Return id and config of the nodes that a node is wired or linked to now."""
 

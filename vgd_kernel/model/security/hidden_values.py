@@ -14,6 +14,7 @@ from typing import Any
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
+from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.security.hidden_text import (
     CODE,
     PLACEHOLDER,
@@ -133,7 +134,7 @@ def refuse_masked_copy(new: Iterable[Mapping[str, Any]], old: Iterable[Mapping[s
         is_new_mask = REDACTED in str(entry) and REDACTED not in str(before)
         if is_new_mask and map_values(before, masked_value) != before:
             raise FlowError(
-                f'"{entry.get("name") or entry["id"]}" has {REDACTED} in place of a value, so this '
+                f'"{entry_name(entry)}" has {REDACTED} in place of a value, so this '
                 "is a viewer's copy. Download the flow again, and repeat your change."
             )
 

@@ -17,7 +17,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.registry import installed
+from vgd_kernel.model.registry import entry_name, installed
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.security.confinement import FOLDER, TRUSTED, Policy
 from vgd_kernel.model.security.confinement_rules import (
@@ -211,6 +211,7 @@ class Access:
         rows, refused = [], []
         for entry, node in _nodes(subject.entries):
             about = {"node": entry["id"], "type": entry["type"], "name": node.name}
+            about["label"] = entry_name(entry)
             cls, reach = type(node), node.reach()
             is_code = is_declared(cls) and not kinds_of(cls)  # its paths are guesses from its text
             kinds = kinds_of(cls) if violation_of(node, Policy(True, read=(FOLDER,))) else ()

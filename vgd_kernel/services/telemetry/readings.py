@@ -98,7 +98,9 @@ def run_samples(labels: Mapping[str, str], reading: Json) -> Iterator[Sample]:
     yield from _histogram("vgd_flow_latency_seconds", labels, buckets, sum_s)
     for id, node in reading["nodes"].items():
         own = FixedLabels(labels, node=id)
-        yield Sample("vgd_node_info", {**own, "name": node["name"], "type": node["type"]}, 1)
+        label = node.get("label") or node["name"] or node["type"]  # older workers send no label
+        names = {"name": node["name"], "type": node["type"], "label": label}
+        yield Sample("vgd_node_info", own | names, 1)
         yield Sample("vgd_node_messages_total", own, node["received"])
         yield Sample("vgd_node_sent_total", own, node["sent"])
         yield Sample("vgd_node_errors_total", own, node["errors"])

@@ -45,7 +45,7 @@ export function AccessSection({
       ))}
       {reach?.refused.map(refusal => (
         <p key={`${refusal.node} ${refusal.message}`} className="vgd-finding" data-testid="refusal">
-          {refusal.name || refusal.type}: {refusal.message}{' '}
+          {refusal.label ?? (refusal.name || refusal.type)}: {refusal.message}{' '}
           {onGrant && refusal.value && reach.sandbox.may_grant ? (
             <button
               type="button"

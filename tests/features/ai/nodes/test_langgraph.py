@@ -289,7 +289,7 @@ def test_a_wire_drawn_while_it_runs_is_an_edge_and_one_from_outside_a_finding():
         assert run.call({})["trail"] == ["a", "b"]
     flow["in"] >> second
     assert [problem.seen for problem in flow.check()] == [
-        'A wire leads directly to "b", which is a step in the graph of "graph"'
+        'A wire leads directly to "python (b)", which is a step in the graph of "langgraph (graph)"'
     ]
 
 

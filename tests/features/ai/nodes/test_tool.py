@@ -140,8 +140,8 @@ def test_a_tool_that_never_answers_times_out(server):
 @pytest.mark.parametrize(
     ("tools", "text"),
     [
-        (["lonely"], 'The tool "lonely" is not connected'),
-        (["out"], 'Node "out" does not provide a tool'),
+        (["lonely"], 'The tool "tool (lonely)" is not connected'),
+        (["out"], 'Node "msg.payload (out)" does not provide a tool'),
         (["one", "two"], 'Duplicate tool name "same"'),
     ],
 )

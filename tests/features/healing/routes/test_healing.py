@@ -54,7 +54,9 @@ async def test_incidents_actions_rules_and_messages_over_rest(call, failing):
 
     restart = {"flow": "plant", "remedy": "restart_node"}
     refused = await call("POST", "/healing/actions", body=restart, expect=400)
-    assert refused["message"] == "No target was specified. Specify exactly one of: <parse>, out."
+    assert refused["message"] == (
+        "No target was specified. Specify exactly one of: <parse>, msg.payload (out)."
+    )
     await call("POST", "/healing/actions", body=restart | {"flow": "none"}, expect=404)
     await call("POST", "/healing/actions", body=restart | {"remedy": "pray"}, expect=400)
     action = await call("POST", "/healing/actions", body=restart | {"target": "<parse>"})

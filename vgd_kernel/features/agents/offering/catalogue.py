@@ -12,6 +12,7 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import ArgumentError, Tool, Toolbox
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.json_schema import schema_validator
 
 
@@ -97,7 +98,8 @@ class Catalogue:
             except VgdError as error:
                 problems[node] = str(error)
         for node, text in problems.items() - self._problems.items():
-            self._ctx.log(f'Node "{node}" is not published: {text}', level="warn")
+            label = platform(self._ctx).label_of(node)
+            self._ctx.log(f'Node "{label}" is not published: {text}', level="warn")
         self._entries, self._problems = entries, problems
         return [entry for entry in entries.values() if kind in (None, entry.kind)]
 

@@ -45,6 +45,7 @@ from vgd_kernel.model.llm.tools import (
     tool_context,
     tools_of,
 )
+from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.telemetry.tracing import TraceContext
 from vgd_kernel.model.values.serialize import to_jsonable
@@ -361,7 +362,8 @@ class AgentLoop:
             raise next(iter(unavailable.values()))
         before, self._unavailable = self._unavailable, unavailable
         for node in unavailable.keys() - before.keys():
-            self._ctx.log(f'Continuing without "{node}": {unavailable[node]}', level="warn")
+            label = platform(self._ctx).label_of(node)
+            self._ctx.log(f'Continuing without "{label}": {unavailable[node]}', level="warn")
         if unavailable.keys() != before.keys():
             self._show_waiting(len(self._people.open()))
         return {tool.name: tool for tool in tools}

@@ -9,7 +9,7 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.streaming import END, piece_of
-from vgd_kernel.model.runtime.platform_context import observer_context
+from vgd_kernel.model.runtime.platform_context import observer_context, platform
 
 
 class ChatOut(Node):
@@ -55,8 +55,8 @@ class ChatOut(Node):
             node, turn = place
             if (chat := ctx.shared(node)) is None:
                 raise FlowError(
-                    f'The chat in node "{node}" is not running in this process. Give chat in and '
-                    "chat out the same placement."
+                    f'The chat in node "{platform(ctx).label_of(node)}" is not running in this '
+                    "process. Give chat in and chat out the same placement."
                 )
             answer = msg.get("payload")
             if answer is None or (isinstance(answer, str) and not answer.strip()):

@@ -139,9 +139,9 @@ class WiredTool:
         ctx, config = self._ctx, self._config
         receivers = [node for _, node in ctx.receivers(ctx.id)]
         if not receivers:
-            self._refuse_if_blocked(ctx.name or ctx.id)
+            self._refuse_if_blocked(ctx.label)
             raise FlowError(
-                f'The tool "{ctx.name or ctx.id}" is not connected. Connect it to nodes that end '
+                f'The tool "{ctx.label}" is not connected. Connect it to nodes that end '
                 "in a link out node in return mode."
             )
         if self._described is None or self._described[0] != receivers:

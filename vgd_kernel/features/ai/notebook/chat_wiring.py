@@ -12,7 +12,7 @@ from vgd_kernel.model.document.partial_runs import nodes_of
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import entry_name, has_type
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
@@ -44,7 +44,8 @@ def chat_of(flow: BaseFlow, node: str | None, height: int) -> Chat:
     id = str(named["id"]) if has_type(named, "chat in") else _wire(flow, named)
     if not any(wires_of(flow.entry(id))):
         raise FlowError(
-            f'The chat in node "{id}" is not connected. Connect it like this: {_EXAMPLE}.'
+            f'The chat in node "{entry_name(flow.entry(id))}" is not connected. '
+            f"Connect it like this: {_EXAMPLE}."
         )
     if not any(has_type(entry, "chat out", *ANSWERING) for entry in flow):
         raise FlowError(

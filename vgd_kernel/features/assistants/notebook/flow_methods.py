@@ -10,7 +10,7 @@ from uuid import uuid4
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.revisions.difference import differences
+from vgd_kernel.model.revisions.difference import EntryNames, differences
 from vgd_kernel.model.revisions.three_way import merge
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.revisions import Differences
@@ -66,9 +66,11 @@ class Proposal:
     def _merge(self, before: FlowDocument, after: FlowDocument) -> None:
         self._flow.take_edits()
         merged = merge(before.entries(), self._flow.entries(), after.entries())
-        places = [f"{each.id}.{each.field}".rstrip(".") for each in merged.conflicts]
+        names = EntryNames(before.by_id())
+        places = [f"{names.of(each.id)}.{each.field}".rstrip(".") for each in merged.conflicts]
         ids = {entry["id"] for entry in merged.entries}
-        places += sorted({e["z"] for e in merged.entries if e.get("z") in before} - ids)
+        removed = {e["z"] for e in merged.entries if e.get("z") in before} - ids
+        places += sorted(map(names.of, removed))
         if places:
             raise FlowError(
                 f"{', '.join(places)} changed after the proposal was made, so nothing was applied. "

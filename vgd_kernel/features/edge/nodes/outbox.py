@@ -437,7 +437,7 @@ class OutboxForwarder:
                 doubt = "uses QoS 0 and drops messages while its broker is offline. Use QoS 1 after"
             else:
                 continue
-            self._ctx.log(f'The node "{id}" {doubt} the outbox.', level="warn")
+            self._ctx.log(f'The node "{self._ctx.label_of(id)}" {doubt} the outbox.', level="warn")
 
     def _message(self, delivery: _Delivery) -> Message:
         item = delivery.item

@@ -78,5 +78,5 @@ def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
             errors[own["flow"], own["node"]] += value / snapshot.elapsed_s
     for (flow, node), rate in errors.items():
         facts = snapshot.select("vgd_node_info", flow=flow, node=node)
-        title = (facts[0].labels["name"] or facts[0].labels["type"]) if facts else node
+        title = facts[0].labels["label"] if facts else node
         yield series_key(NODE_ERRORS, flow=flow, node=node, name=title), rate

@@ -121,7 +121,7 @@ def _worst_node(snapshot: Snapshot, flow: str) -> str:
         key=lambda node: snapshot.increase("vgd_node_errors_total", flow=flow, node=node["node"]),
         default=None,
     )
-    return "" if worst is None else f'"{worst["name"] or worst["type"]}"'
+    return "" if worst is None else f'"{worst["label"]}"'
 
 
 def _by_queue(snapshot: Snapshot, flow: str) -> list[Verdict]:
