@@ -145,7 +145,7 @@ def test_a_wire_needs_an_output_and_an_input(flow: Flow) -> None:
     ):
         flow["double"][3] >> flow["out"]
     with pytest.raises(
-        UnknownNodeError, match='Output 0 does not exist on debug "out", which has 0'
+        UnknownNodeError, match='Output 0 does not exist on the debug node "out", which has 0'
     ):
         flow["out"] >> flow["start"]
     with pytest.raises(UnknownNodeError, match='The inject node "start" has no input'):
