@@ -30,11 +30,21 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
         await until(lambda: pods_needed() == 2)
         await link.request("send", name="f", node="box", msg={"payload": 2})
         (warning,) = (await service.scale("f", "main", 1))["warnings"]
-        assert "(about 1) in the outbox of replica 1 stay on the disk" in warning
+        assert warning.startswith("1 message waits in an outbox that no longer runs.")
+        assert service.describe("f")["placement"]["replicas"] == 1
+
+        def held_up():
+            return service.describe("f").get("outboxes", {"messages": 0, "text": ""})
+
+        await until(lambda: held_up()["text"].endswith(f"away/log'. {warning}"))
+        assert held_up()["text"].startswith("1 message waits in its outbox: failed to append")
+        assert (await platform.collector.collect()).total("vgd_backlog_messages", flow="f") == 2
         (tmp_path / "away").mkdir()
         await until(lambda: pods_needed() == 1)
+        await until(lambda: held_up() == {"messages": 1, "text": warning})
         await service.scale("f", "main", 2)
         await until(lambda: (tmp_path / "away/log").read_text().split() == ["2", "1"])
+        await until(lambda: not held_up()["messages"])
 
 
 async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):

@@ -64,6 +64,27 @@ async def test_a_deployment_is_counted_by_revision_and_prometheus_reads_it(platf
 
 
 @pytest.mark.asyncio
+async def test_what_a_revision_or_replica_counts_after_its_last_sample_is_not_lost(platform):
+    deployments, collector = platform.deployments, platform.collector
+    inputs = []
+    collector.subscribe(lambda it: inputs.append(it.increase("vgd_flow_inputs_total")))
+    await collector.collect()
+    # in place, then with a restart, because the environment changes
+    for number, environment in enumerate([{}, {}, {"A": "1"}], 1):
+        await deployments.put("plant", flow(f"revision {number}"), environment=environment)
+        await until(lambda n=number: deployments.describe("plant")["running"] == n)
+        await deployments.send("plant", "a", {"payload": 1})
+        await collector.collect()
+        await deployments.send("plant", "a", {"payload": 2})
+        await deployments.status("plant")
+    await deployments.set_desired("plant", running=False)
+    await deployments.controller.settled("plant")
+    await collector.collect()
+    await collector.collect()
+    assert sum(inputs) == 6
+
+
+@pytest.mark.asyncio
 async def test_a_source_or_a_subscriber_that_fails_does_not_take_the_others_along(caplog):
     collector, snapshots = Collector(), []
     collector.add_source(lambda: 1 / 0)

@@ -8,7 +8,7 @@ import yaml
 
 from vgd_kernel.features.monitoring.cli.top import lines_of, moment, screen
 from vgd_kernel.features.monitoring.grafana import dashboard
-from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now
+from vgd_kernel.features.monitoring.series.overview import overview_at, overview_now, warnings_of
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.services.telemetry.metrics import METRICS
@@ -117,6 +117,33 @@ async def test_the_past_is_read_from_what_was_recorded_even_after_a_damaged_file
     finally:
         await recorder.close()
     assert (tmp_path / "series.sqlite.unreadable").is_file()
+
+
+@pytest.mark.asyncio
+async def test_the_past_has_its_warnings_and_nothing_while_no_server_ran(tmp_path, monkeypatch):
+    recorder = Recorder(tmp_path, SeriesSettings())
+    first = snapshot(NOON + 1, a={}, b={}, c={"faults": 1})
+    stalled = deployment("a", outboxes={"messages": 3, "text": "3 messages wait."})
+    alert = {"state": "firing", "severity": "warning", "silenced": False}
+    alert["labels"] = {"flow": "b", "alertname": "Silent"}
+    await recorder.take(first, warnings_of(first, [stalled, deployment("b")], [alert]))
+    await recorder.take(snapshot(NOON + 6, a={}, b={}, c={}))
+    monkeypatch.setattr("time.time", lambda: NOON + 8)
+    await recorder.close()
+    recorder = Recorder(tmp_path, SeriesSettings())
+    await recorder.take(snapshot(NOON + 100, a={}))
+    await recorder.take(snapshot(NOON + 200_000, a={}))  # the samples are rolled up
+    try:
+        past = {s: healths(overview_at(recorder.store, NOON + s, within_s=15)) for s in range(100)}
+    finally:
+        await recorder.close()
+    assert past[2] == [
+        ("a", "degraded", "Messages were waiting in its outbox."),
+        ("b", "degraded", "The alert Silent was firing."),
+        ("c", "degraded", "Some of its nodes were failing."),
+    ]
+    assert {health for _, health, _ in past[7]} == {"healthy"}
+    assert not any(past[s] for s in range(8, 100))
 
 
 def test_top_fits_500_flows_into_a_terminal_and_names_cannot_steer_it():

@@ -125,6 +125,21 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
     promtool_agrees(tmp_path, series, alert_rule_test=checks)
 
 
+@pytest.mark.parametrize("per_step", [1, 50])
+def test_the_error_alert_has_the_true_rate_and_outlasts_a_failover_and_a_redeploy(per_step):
+    counts = summed(during(per_step, per_step))
+    old = [*counts[:40], None, None, *counts[:18], *[None] * (STEPS - 60)]
+    series = [
+        (name, {"flow": "plant", "revision": revision}, values)
+        for name in ("vgd_flow_errors_total", "vgd_flow_inputs_total")
+        for revision, values in (("1", old), ("2", [None] * 60 + counts))
+    ]
+    book = AlertState()
+    book.use(read_rule_file(BUILTIN)[0])
+    (alert,) = [alert for snapshot in snapshots(series) for alert in book.observe(snapshot)]
+    assert (alert.state, alert.summary) == ("firing", "plant has an error rate of 100%.")
+
+
 @pytest.mark.needs("promtool")
 def test_promtool_gets_the_same_value_for_every_function_and_operator(tmp_path):
     rng = random.Random(1)

@@ -30,6 +30,7 @@ class Meter:
         self, world: World, scheduler: Scheduler, count: Callable[[], Mapping[str, NodeCounters]]
     ) -> None:
         """Count from the start of the run; ``count`` returns the counters of its nodes."""
+        self.before_mark: Callable[[], None] = lambda: None
         self._world = world
         self._scheduler = scheduler
         self._count = count
@@ -40,6 +41,7 @@ class Meter:
 
     def mark(self) -> None:
         """Record the current counts as the baseline of a newly deployed document."""
+        self.before_mark()
         nodes = self._world.nodes
         self._marks = {}
         for id, counters in self._count().items():

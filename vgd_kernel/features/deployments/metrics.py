@@ -17,7 +17,7 @@ METRICS = (
     )),
     Metric("vgd_flow_revision", "gauge", "", _FLOW, "Number of the latest revision."),
     Metric("vgd_backlog_messages", "gauge", "messages", _FLOW,
-           "Messages queued on wires whose receiver is unavailable or whose sender has left."),
+           "Messages on wires and in outboxes whose receiver lags or whose sender has left."),
     Metric("vgd_backlog_lost_total", "counter", "messages", _FLOW,
            "Messages that could not be read from a log after its sender had left."),
     Metric("vgd_worker_outbox_messages", "gauge", "messages", ("worker",),

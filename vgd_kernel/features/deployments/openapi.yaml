@@ -1091,6 +1091,11 @@ components:
               method: {type: string, description: Uppercase; empty for WebSockets and published tools.}
               url: {type: string, description: "May contain parameters, such as /orders/:id."}
         url_notes: {type: array, items: {type: string}, description: Explanations for URLs with a nondefault port or path.}
+        outboxes:
+          type: object
+          description: The messages in outboxes that are stalled or no longer run, and why. Omitted if there are none.
+          required: [messages, text]
+          properties: {messages: {type: integer}, text: {type: string}}
         rollout: {oneOf: [{$ref: "#/components/schemas/Rollout"}, {type: "null"}]}
         verdict: {type: string, description: The outcome of the last change. Empty if it was not evaluated.}
         health:

@@ -6,6 +6,7 @@ import asyncio
 import os
 import re
 import time
+from collections import ChainMap
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Iterator, Mapping
 from contextlib import asynccontextmanager
 from dataclasses import replace
@@ -27,6 +28,7 @@ from vgd_kernel.features.deployments.control.scaling import Scaler
 from vgd_kernel.features.deployments.control.serializers import (
     describe_deployment,
     describe_devices,
+    describe_outboxes,
     describe_worker,
     state_frame,
     with_stopped_waves,
@@ -40,6 +42,7 @@ from vgd_kernel.features.deployments.errors import (
 )
 from vgd_kernel.features.deployments.gateway.service import Gateway
 from vgd_kernel.features.deployments.group_status import listed, members
+from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.origin import Origin, stored_path
 from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.replicas import (
@@ -54,7 +57,8 @@ from vgd_kernel.features.deployments.rollouts.service import Rollouts
 from vgd_kernel.features.deployments.rollouts.wave_rollout import has_group
 from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.deployments.vitals import Vitals, await_delivery
+from vgd_kernel.features.deployments.vitals import Vitals
+from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.model.catalog.labels import node_label
@@ -89,6 +93,9 @@ NO_LEADER = (
     "this server cannot reach a leader, so the current status is unknown; see `vgd servers`, and "
     "`vgd worker status` on the workers"
 )
+
+DELIVERY_LIMIT_S = 20.0
+"""How long scaling down waits for outboxes; clients wait 30 s."""
 
 
 class Deployments:
@@ -191,7 +198,9 @@ class Deployments:
         spreads = (
             count > 1 and isinstance(self.cluster, DaskCluster) and not self._settings.scheduler
         )
-        await self.controller.start(specs, expected=self._settings.workers if spreads else 0)
+        await self.controller.start(
+            specs, lambda: self._settings.workers if spreads and not self.cluster.problem else 0
+        )
         self._tasks.spawn(self._journals.run())
         self._tasks.spawn(self.rollouts.run())
         if count:
@@ -617,29 +626,29 @@ class Deployments:
         copies = await asyncio.to_thread(check_placement, last.flow, last.placement, counts)
         if copies > sum(part.placement.replicas for part in spec.parts):
             self.admit(name, copies, False)
-        has_outbox = any(entry["type"] == "outbox" for entry in last.flow)
-        warnings = await self._empty_outboxes(name, partition, replicas) if has_outbox else []
-        async with self.rollouts.changing(name):
-            self.rollouts.refuse_during(name)
-            await asyncio.to_thread(
-                self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
-            )
-            return self._with_warnings(name, await self._changed(name), *warnings)
-
-    async def _empty_outboxes(self, name: str, partition: str, replicas: int) -> list[str]:
-        """Wait for surplus replicas to deliver; return a warning for each that does not."""
-        machine = self.controller.machine
-        copies = machine.items[name].planned if name in machine.items else ()
-        surplus = [it for it in copies if partition_of(it.id) == partition]
-        surplus = [it for it in surplus if it.replica >= replicas and it.address in machine.workers]
-        workers = {it.id: machine.workers[it.address].name for it in surplus}
-        left = await await_delivery(self.controller.vitals, {it.id: it.address for it in surplus})
-        return [
-            f"Undelivered messages (about {left[it.id]:,}) in the outbox of replica {it.replica} "
-            f"stay on the disk of worker {workers[it.id]}. Scale up again to deliver them."
-            for it in surplus
-            if it.id in left
-        ]
+        item = self.controller.machine.items.get(name)
+        surplus = {
+            copy.id: self.controller.links[copy.address]
+            for copy in (item.planned if item else ())
+            if partition_of(copy.id) == partition
+            and copy.replica >= replicas
+            and copy.address in self.controller.links
+            and any(entry["type"] == "outbox" for entry in last.flow)
+        }
+        self.gateway.leaving.update(surplus)
+        try:
+            await _empty_outboxes(surplus, DELIVERY_LIMIT_S)
+            async with self.rollouts.changing(name):
+                self.rollouts.refuse_during(name)
+                await asyncio.to_thread(
+                    self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
+                )
+                await self._changed(name)
+        finally:
+            self.gateway.leaving.difference_update(surplus)
+        await asyncio.gather(*map(self.controller.settled, surplus))
+        warning = describe_outboxes(await _empty_outboxes(surplus, 0))["text"]
+        return self._with_warnings(name, self.describe(name), *filter(None, [warning]))
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:
         """Drain a worker, for example before maintenance, or undo that; return it as JSON.
@@ -723,6 +732,8 @@ class Deployments:
         vitals = controller.vitals if with_details else None
         described = describe_deployment(spec, controller.machine, vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}
+        if outboxes := controller.outboxes(name):
+            described["outboxes"] = describe_outboxes(outboxes)
         if WORKERS_START in described["reason"] and (problem := self.cluster.problem):
             for each in (described, *described["partitions"]):
                 for status in (each, each["condition"]):
@@ -737,8 +748,7 @@ class Deployments:
         if waiting and described["state"] != "running":
             reason = f"{described['reason'].rstrip('.')}. {waiting[0]}".removeprefix(". ")
             described["reason"] = described["condition"]["reason"] = reason
-        remarks = self.remarks if with_details else {"rollout": self.rollouts.rollout}
-        described |= {key: remark(name) for key, remark in remarks.items()}
+        described |= {key: remark(name) for key, remark in self.remarks.items()}
         return with_stopped_waves(described)
 
     def workers(self) -> dict[str, Any]:
@@ -836,6 +846,19 @@ class Deployments:
         replay = {"kind": "live", "nodes": {}, "events": recent, "replay": True}
         async with self._watchers.watch(name, [state_frame(self.describe(name)), replay]) as queue:
             yield queue
+
+
+async def _empty_outboxes(links: Mapping[str, Link], limit_s: float) -> dict[str, Waiting]:
+    """Wait while replicas empty their outboxes; return those that are held up, by place."""
+
+    async def wait_for(id: str) -> dict[str, Waiting]:
+        try:
+            boxes = await links[id].request("outboxes", of=[id], limit_s=limit_s)
+        except VgdError:  # its worker was lost, or is of an older release
+            return {}
+        return {place: Waiting(*box) for place, box in boxes.items() if box[0] == id}
+
+    return dict(ChainMap(*await asyncio.gather(*map(wait_for, links))))
 
 
 def _no_group(name: str) -> str:

@@ -14,6 +14,7 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.lease import lease_s
 from vgd_kernel.features.deployments.link import Link
+from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.telemetry.faults import Fault
 
@@ -22,9 +23,6 @@ BEAT_S = 1.0
 
 QUIET_S = 12.0
 """Long enough for two more rounds of the periodic requests to a replica."""
-
-DELIVERY_STALL_S, DELIVERY_LIMIT_S = 5.0, 20.0
-"""How long scaling down waits for outboxes that do not shrink, and in all. Clients wait 30 s."""
 
 logger = logging.getLogger(__name__)
 
@@ -56,7 +54,7 @@ class Vitals:
         faults: The epoch and the failing nodes of each replica.
         tables: The file and the last change of each replicated table.
         undelivered: The messages that wait on its disk, in outboxes and for other workers.
-        outboxes: The messages in the outboxes of each replica that has any.
+        outboxes: The outboxes that are stalled, or closed with messages in them, by place.
         quiet: The replicas without messages, faults or a restart for `QUIET_S`.
     """
 
@@ -70,7 +68,7 @@ class Vitals:
     faults: Mapping[str, tuple[int, tuple[Fault, ...]]] = field(default_factory=dict)
     tables: Mapping[str, Any] = field(default_factory=dict)
     undelivered: int = 0
-    outboxes: Mapping[str, int] = field(default_factory=dict)
+    outboxes: Mapping[str, Waiting] = field(default_factory=dict)
     quiet: Collection[str] = ()
 
 
@@ -124,7 +122,7 @@ async def poll_vitals(
                 faults={c: (of["epoch"], faults_of(of)) for c, of in reports.items()},
                 tables=answer.get("tables", {}),
                 undelivered=answer.get("undelivered", 0),
-                outboxes=answer.get("outboxes", {}),
+                outboxes={at: Waiting(*box) for at, box in answer.get("held_up", {}).items()},
                 quiet={copy for copy, (_, at_s) in changed.items() if now_s - at_s > QUIET_S},
             )
         )
@@ -132,27 +130,3 @@ async def poll_vitals(
         # a worker that was busy for long has let its lease expire: renew it immediately
         if now_s - sent_s <= lease_s(link.card.uplink) / 2:
             await link.rest(BEAT_S)
-
-
-async def await_delivery(
-    vitals: Mapping[str, Vitals], replicas: Mapping[str, str]
-) -> dict[str, int]:
-    """Wait while replicas empty their outboxes; return what each has left.
-
-    Args:
-        vitals: The live metrics of all workers, by address.
-        replicas: The address of each replica's worker, by the replica's ID.
-    """
-    began_s = shrank_s = time.monotonic()
-    before = 0
-    while True:
-        heard = {id: vitals[at] for id, at in replicas.items() if at in vitals}
-        left = {id: each.outboxes[id] for id, each in heard.items() if id in each.outboxes}
-        now_s = time.monotonic()
-        if sum(left.values()) < before:
-            shrank_s = now_s
-        before = sum(left.values())
-        is_empty = not left and all(each.heard_s > began_s for each in heard.values())
-        if is_empty or now_s > min(shrank_s + DELIVERY_STALL_S, began_s + DELIVERY_LIMIT_S):
-            return left
-        await asyncio.sleep(BEAT_S / 10)

@@ -11,7 +11,8 @@ from typing import NoReturn
 
 import msgspec
 
-from vgd_kernel.features.edge.outbox import Outbox
+from vgd_kernel.features.edge.model import Waiting
+from vgd_kernel.features.edge.outbox import Outbox, held_up
 from vgd_kernel.model.distribution.placement import MAX_REPLICAS
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
@@ -107,14 +108,17 @@ class LocalFiles:
 
     def __init__(self, folder: Path) -> None:
         """``folder`` holds the files that have no explicit path."""
-        self._folder = folder
+        self._folder, self._notes = folder, folder / "waiting"
+
+    def held_up(self) -> dict[str, Waiting]:
+        return held_up(self._notes)
 
     def open_queue(self, run: str, node: str, path: str = "") -> Outbox:
         """Open a queue, and move in the messages of replicas that were removed."""
-        queue = Outbox(self._path("outbox", run, node, path), run)
+        queue = Outbox(self._path("outbox", run, node, path), run, self._notes)
         try:
             for abandoned in () if path else self._abandoned(run, node):
-                with closing(Outbox(abandoned)) as other:
+                with closing(Outbox(abandoned, run, self._notes)) as other:
                     while items := other.first(1000):
                         queue.put([(item.time_s, item.data) for item in items])
                         other.remove([item.number for item in items])

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from typing import Protocol
+from typing import NamedTuple, Protocol
 
 from vgd_kernel.model.message import Message
 
@@ -22,14 +22,24 @@ class Stored:
     data: bytes
 
 
+class Waiting(NamedTuple):
+    """The messages that a run's outbox cannot deliver; ``problem`` is empty if it is closed."""
+
+    run: str
+    messages: int
+    problem: str
+
+
 class Queue(Protocol):
     """A FIFO queue on disk, which only one process can have open.
 
     Attributes:
         damaged: The number of unreadable items found since it was opened.
+        problem: Why its items are held up, as its reader sees it; empty if they are not.
     """
 
     damaged: int
+    problem: str
 
     @property
     def count(self) -> int:

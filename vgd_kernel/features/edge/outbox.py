@@ -7,19 +7,23 @@ affects neither order nor content.
 
 from __future__ import annotations
 
+import hashlib
+import json
 import logging
+import socket
 import sqlite3
 import struct
 import threading
-from collections import Counter
 from collections.abc import Collection, Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from pathlib import Path
 from weakref import WeakValueDictionary
 
-from vgd_kernel.features.edge.model import Stored
+from vgd_kernel.features.edge.model import Stored, Waiting
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseError, Record
+from vgd_kernel.system.files import read_json_object, write_private
 from vgd_kernel.system.sqlite import connect, lock
 
 READ_BYTES = 4 << 20
@@ -36,9 +40,12 @@ logger = logging.getLogger(__name__)
 class Outbox:
     """Implements `vgd_kernel.features.edge.model.Queue`, and is thread-safe."""
 
-    def __init__(self, path: Path, run: str = "") -> None:
-        """Open or create a run's queue. Raises PlatformError if it is unreadable or in use."""
-        self.damaged, self.run = 0, run
+    def __init__(self, path: Path, run: str = "", notes: Path | None = None) -> None:
+        """Open or create a run's queue. Raises PlatformError if it is unreadable or in use.
+
+        While it is closed with items in it, a note in the folder ``notes`` says so.
+        """
+        self.damaged, self.run, self.problem = 0, run, ""
         self._path = path
         self._lock = threading.RLock()
         self._removed: set[int] = set()  # removed out of order
@@ -51,6 +58,10 @@ class Outbox:
                 self._log.create()
                 if path.is_file():
                     _migrate(path, self._log)
+                self.folder = folder.absolute()
+                self._note = notes and notes / hashlib.sha256(bytes(self.folder)).hexdigest()
+                if self._note:
+                    self._note.unlink(missing_ok=True)
             except BaseException:
                 self._log.close()
                 raise
@@ -125,17 +136,33 @@ class Outbox:
 
     def close(self) -> None:
         _open.pop(id(self), None)
-        with self._lock:
-            self._log.close()
+        with self._lock, closing(self._log), suppress(OSError):
+            if self._note and (count := self._log.last - self._log.released):
+                self._note.parent.mkdir(parents=True, exist_ok=True)
+                note = {"folder": str(self.folder), "run": self.run, "count": count}
+                write_private(self._note, json.dumps(note).encode(), sync=False)
 
 
-def waiting_messages() -> Counter[str]:
-    """Return the number of items in the outboxes that this process has open, by run."""
-    waiting = Counter[str]()
-    for ref in _open.valuerefs():
-        if (outbox := ref()) is not None and outbox.count:
-            waiting[outbox.run] += outbox.count
-    return waiting
+def _open_outboxes() -> list[Outbox]:
+    return [outbox for ref in _open.valuerefs() if (outbox := ref()) is not None]
+
+
+def waiting_messages(runs: Collection[str] | None = None) -> int:
+    """Return the number of items in the open outboxes of this process, or of some of its runs."""
+    return sum(each.count for each in _open_outboxes() if runs is None or each.run in runs)
+
+
+def held_up(notes: Path) -> dict[str, Waiting]:
+    """Return this process's stalled outboxes and this disk's closed ones, by ``HOST:FOLDER``."""
+    boxes = {
+        note["folder"]: Waiting(note["run"], note["count"], "")
+        for note in map(read_json_object, notes.glob("[0-9a-f]*"))
+        if note and Path(note["folder"]).exists()
+    }
+    for each in _open_outboxes():
+        if each.problem and each.count:
+            boxes[str(each.folder)] = Waiting(each.run, each.count, redact(each.problem)[:500])
+    return {f"{socket.gethostname()}:{folder}": box for folder, box in boxes.items()}
 
 
 def _append(log: DurableLog, items: Sequence[tuple[float, bytes]]) -> None:

@@ -1,10 +1,12 @@
-"""A worker's side of `tables.relay`: it exchanges rows with the server."""
+"""A worker's side: it reports its outboxes, and exchanges rows through `tables.relay`."""
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from typing import Any
 
+from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.features.edge.tables.relay import serve_relay
 
 
@@ -12,5 +14,7 @@ def attach(endpoint: Any, host: Any, options: Any) -> None:
     async def relay(request: dict[str, Any]) -> dict[str, Any]:
         return await asyncio.to_thread(serve_relay, options.tables, request)
 
+    with contextlib.suppress(KeyError):  # a host without this service has no outboxes
+        endpoint.outboxes = host.service(EdgeFiles).held_up
     if options.tables is not None:
         endpoint.operations["tables"] = relay

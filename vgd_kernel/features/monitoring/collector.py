@@ -9,8 +9,9 @@ import time
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from vgd_kernel.features.deployments.replicas import copy_labels, partition_of
+from vgd_kernel.features.deployments.replicas import copy_labels, deployment_of, partition_of
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.telemetry.metrics import is_counter
 from vgd_kernel.services.telemetry.readings import Json, process_samples, run_samples
 from vgd_kernel.services.telemetry.snapshot import Differences, Sample, Snapshot, fixed_labels
 from vgd_kernel.system.tasks import TaskSet
@@ -36,6 +37,7 @@ class Collector:
     Attributes:
         interval_s: Time between two snapshots.
         latest: The last snapshot; an empty one before the first.
+        leftovers: Increases of counters that have ended, for the next snapshot.
     """
 
     def __init__(
@@ -47,6 +49,7 @@ class Collector:
     ) -> None:
         self.interval_s = interval_s
         self.latest = Snapshot(clock(), ())
+        self.leftovers: list[Sample] = []
         self._clock = clock
         self._monotonic = monotonic
         self._sources: list[Source] = []
@@ -87,7 +90,8 @@ class Collector:
             samples = await self.samples()
             elapsed_s = 0.0 if self._collected_s is None else now_s - self._collected_s
             self._collected_s = now_s
-            increases = self._differences.increases(samples, elapsed_s)
+            increases = self._differences.increases(samples, elapsed_s) + self.leftovers
+            self.leftovers.clear()
             snapshot = self.latest = Snapshot(time_s, samples, elapsed_s, increases)
             for subscriber in tuple(self._subscribers):
                 try:
@@ -120,8 +124,11 @@ ANSWER_LIMIT_S = 3.0
 class ClusterSamples:
     """The source of samples for all deployments and workers; it starts no worker."""
 
-    def __init__(self, deployments: Deployments) -> None:
+    def __init__(self, deployments: Deployments, leftovers: list[Sample] | None = None) -> None:
+        """``leftovers`` gets what replaced revisions and replicas counted after their samples."""
+        self.described: list[Json] = []  # the deployments of the last round
         self._deployments = deployments
+        self._leftovers = [] if leftovers is None else leftovers
         self._known: dict[str, tuple[Json, list[Sample]]] = {}  # the last reading of each replica
 
     async def __call__(self) -> list[Sample]:
@@ -133,7 +140,8 @@ class ClusterSamples:
 
     def _of_deployments(self) -> Iterator[Sample]:
         machine = self._deployments.controller.machine
-        for deployment in self._deployments.all(with_details=False):
+        self.described = self._deployments.all(with_details=False)
+        for deployment in self.described:
             name, state = deployment["name"], deployment["state"]
             flow, item = fixed_labels(flow=name), machine.items.get(name)
             copies = list(item.wanted()) if item is not None else []
@@ -147,11 +155,12 @@ class ClusterSamples:
             faults = deployment["condition"]["faults"]
             yield Sample("vgd_flow_faults", flow, sum(it["kind"] != "starting" for it in faults))
             backlogs = self._deployments.controller.backlogs
-            yield Sample("vgd_backlog_messages", flow, backlogs.waiting(name))
+            in_outboxes = deployment.get("outboxes", {}).get("messages", 0)
+            yield Sample("vgd_backlog_messages", flow, backlogs.waiting(name) + in_outboxes)
             yield Sample("vgd_backlog_lost_total", flow, backlogs.lost[name])
             yield Sample("vgd_flow_state", fixed_labels(flow=name, state=state), 1)
             yield Sample("vgd_flow_revision", flow, deployment["revision"])
-            if (health := self._deployments.rollouts.health(name)["state"]) != "unknown":
+            if (health := deployment["health"]["state"]) != "unknown":
                 yield Sample("vgd_flow_healthy", flow, int(health == "healthy"))
             for copy in copies:
                 card, labels = machine.workers.get(copy.address), fixed_labels(**flow, copy=copy.id)
@@ -176,6 +185,14 @@ class ClusterSamples:
             copy = controller.machine.copy(id)
             if copy is not None and copy.address == card.address:  # else it is about to stop there
                 samples += self._of_replica(id, run)
+        for id, before, last in reading.pop("ended", ()):  # a metered link repeats its answers
+            labels = {"flow": deployment_of(id), "copy": ""}  # not its successor's
+            known = {it.key: it.value for it in run_samples(labels, before)} if before else {}
+            self._leftovers += (
+                it._replace(value=increase)
+                for it in run_samples(labels, last)
+                if is_counter(it.name) and (increase := it.value - known.get(it.key, 0)) > 0
+            )
         return samples
 
     def _of_replica(self, id: str, run: Json) -> list[Sample]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 from typing import Any
 
 from vgd_kernel.app import Hooks, Platform
@@ -11,21 +12,27 @@ from vgd_kernel.features.jobs.delivery import NotificationSender
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples, Collector
-from vgd_kernel.features.monitoring.series.overview import overview_now
+from vgd_kernel.features.monitoring.series.overview import overview_now, warnings_of
 from vgd_kernel.features.monitoring.series.recorder import Recorder
 from vgd_kernel.features.monitoring.settings import SeriesSettings
+from vgd_kernel.services.telemetry.snapshot import Snapshot
 
 
 def setup(platform: Platform) -> Hooks:
     """Provide `Collector`, `Alerts`, `Recorder` and its `SeriesStore`."""
     settings, deployments = platform.settings, platform[Deployments]
     collector = Collector(settings.telemetry.metrics_interval_s)
-    collector.add_source(ClusterSamples(deployments))
+    collector.add_source(cluster := ClusterSamples(deployments, collector.leftovers))
     sender = NotificationSender(settings[ScheduleSettings], deployments.send)
     alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, sender)
     collector.subscribe(alerts.observe)
     recorder = Recorder(platform.store.folder, settings[SeriesSettings], alerts)
-    collector.subscribe(recorder.take)
+
+    async def record(snapshot: Snapshot) -> None:
+        warnings = warnings_of(snapshot, cluster.described, alerts.overview(math.inf)["alerts"])
+        await recorder.take(snapshot, warnings)
+
+    collector.subscribe(record)
     platform.provide(collector=collector, alerts=alerts, recorder=recorder, series=recorder.store)
 
     async def overviews(rows: list[dict[str, Any]]) -> dict[str, dict[str, str]]:

@@ -42,6 +42,22 @@ def counts(messages, reached, **more):
     return {"messages": messages, "received:out": reached, **more}
 
 
+@pytest.mark.parametrize("before", [50, 120])
+@pytest.mark.parametrize(("every", "is_lossy"), [(2, True), (20, False)])
+def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_lossy):
+    past, ends = [counts(10, 10)] * (before // 10), [End(name="out", old="out", new="out")]
+    course = RolloutState(
+        plan=RolloutPlan(strategy="judged"),
+        base=1,
+        trial=Trial.begin([Goal()], [Goal()], past),
+        behavior=Behavior.begin(ends, past, is_in_place=True),
+    )
+    while course.ruling == "judging":
+        reached = int(course.judged_s % every > 0)
+        course.step(Observation(1, new=counts(1, reached)), [Goal()])
+    assert (course.ruling == "rolled back") == is_lossy
+
+
 def play(old, new, *, past=(), looks=40, end=None, **plan):
     ends = [End(name="out", old="out", new="out", **(end or {}))]
     course = RolloutState(

@@ -165,6 +165,20 @@ async def test_a_rollout_outlives_its_server_and_a_jump_of_the_clock_and_refuses
     assert (result.doubled, result.late) == (0, 0)
 
 
+@pytest.mark.parametrize("survives", [True, False])
+async def test_time_without_a_server_is_an_outage_unless_the_flow_ran_on(site, survives):
+    await site.deploy([{"id": "t", "type": "tab"}, {"id": "d", "type": "debug", "z": "t"}])
+    await site.ended()
+    await site.stop()
+    for name in () if survives else tuple(site.workers):
+        await site.end_worker(name)
+        await site.add_worker(name)
+    site.offset_s += 2 * 86_400
+    await site.start()
+    figures = (await site.ended())["figures"]
+    assert (round(figures["availability"], 2), figures["incidents"]) == (survives, not survives)
+
+
 async def test_an_ab_test_keeps_the_revision_with_the_better_business_figure(site):
     fitness = {"name": "basket", "measure": "value", "expression": "worth"}
     await site.deploy(site.flow("a", worth="random.gauss(10, 1)", fitness=fitness))

@@ -10,7 +10,7 @@ import signal
 import sqlite3
 import time
 from collections import defaultdict
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
@@ -76,6 +76,7 @@ from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
+    from vgd_kernel.features.edge.model import Waiting
     from vgd_kernel.features.edge.tables.relay import TableRelay
     from vgd_kernel.features.serving.registry import Registry
 
@@ -86,7 +87,7 @@ RETRY_S = 2.0
 GROUP_SHOW_S = 0.2
 """Changes to a group's devices are batched, because each announcement scans all of them."""
 
-FIRST_WORKER_S, OTHER_WORKERS_S = 10.0, 2.0
+FIRST_WORKER_S, OTHER_WORKERS_S = 60.0, 5.0
 """How long stored deployments wait for the server's own workers, and for the rest after one."""
 
 logger = logging.getLogger(__name__)
@@ -170,6 +171,7 @@ class Controller:
         self._on_refused = on_refused
         self.trust: Trust | None = None
         self.vitals: dict[str, Vitals] = {}
+        self._outboxes: dict[str, Mapping[str, Waiting]] = {}  # of the workers that report any
         self.screen: Callable[[Link], Awaitable[bool]] | None = None
         self.labeled: Callable[[WorkerCard], WorkerCard] = lambda card: card
         self.on_link: Callable[[str, Link | None], None] = lambda address, link: None
@@ -195,10 +197,10 @@ class Controller:
             tasks=self._tasks,
         )
 
-    async def start(self, specs: Iterable[DeploymentSpec], *, expected: int = 0) -> None:
+    async def start(self, specs: Iterable[DeploymentSpec], expected: Callable[[], int]) -> None:
         """Load the stored deployments, and check whether their workers still run them.
 
-        If none does, the deployments wait briefly for ``expected`` workers, to spread over them.
+        If none does, they wait briefly for the ``expected`` workers, to spread over them.
         """
         workers: dict[str, WorkerCard] = {}
         epochs: defaultdict[str, dict[str, int]] = defaultdict(dict)
@@ -228,7 +230,7 @@ class Controller:
         self._tasks.spawn(self._drive())
         self._tasks.spawn(self._settle(workers, expected))
 
-    async def _settle(self, workers: dict[str, WorkerCard], expected: int) -> None:
+    async def _settle(self, workers: dict[str, WorkerCard], expected: Callable[[], int]) -> None:
         """Reconnect to each replica's last worker; ``workers`` is keyed by replica ID."""
         cards = {card.address: card for card in workers.values()}
         for card in cards.values():
@@ -246,9 +248,9 @@ class Controller:
             for address in away - refused:  # one that rejects us may ignore our lease
                 self._tasks.spawn(self._expire_unless_busy(cards[address]))
 
-    async def _gather(self, count: int) -> None:
+    async def _gather(self, expected: Callable[[], int]) -> None:
         until_s = time.monotonic() + FIRST_WORKER_S
-        while len(self.machine.workers) < count and (now_s := time.monotonic()) < until_s:
+        while len(self.machine.workers) < expected() and (now_s := time.monotonic()) < until_s:
             if self.machine.workers:
                 until_s = min(until_s, now_s + OTHER_WORKERS_S)
             await asyncio.sleep(0.05)
@@ -382,6 +384,7 @@ class Controller:
             activity.close()
             await cancel_and_wait(*tasks, ignore_errors=True)
             heard_s = self.vitals.pop(address).heard_s
+            self._outboxes.pop(address, None)
         del self.links[address]
         self.on_link(address, None)
         self._on_lost(card)
@@ -403,11 +406,19 @@ class Controller:
             link = self.links[address]
             self.post(Joined(link.card, (), modules_of(link, vitals.packages)))
         self.vitals[address] = vitals
+        self._outboxes.pop(address, None)
+        if vitals.outboxes:
+            self._outboxes[address] = vitals.outboxes
         self._relay_tables(self.links[address], dict(vitals.tables))
         for id, (epoch, faults) in vitals.faults.items():
             copy = self.machine.copy(id)
             if copy is not None and copy.address == address and copy.faults != faults:
                 self.post(Reported(id, epoch, faults))
+
+    def outboxes(self, name: str) -> dict[str, Waiting]:
+        """Return a deployment's outboxes that are held up, by place; workers may share a disk."""
+        boxes = (item for of_worker in self._outboxes.values() for item in of_worker.items())
+        return {place: box for place, box in boxes if deployment_of(box.run) == name}
 
     def _relay_tables(self, link: Link, progress: dict[str, Any]) -> None:
         card, request = link.card, partial(link.request, "tables")

@@ -10,9 +10,11 @@ from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.group_status import device_state, group_status, listed, members
+from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import NAMED_WORKERS
 from vgd_kernel.features.deployments.replicas import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.vitals import Vitals
+from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -67,7 +69,8 @@ def describe_deployment(
         "condition": condition,
         "worker": ", ".join(workers) or None,
         "labels": dict(spec.placement.labels),
-        "placement": spec.placement.model_dump(exclude_unset=True),
+        "placement": spec.placement.model_dump(exclude_unset=True)
+        | ({"replicas": row.replicas[MAIN]} if MAIN in row.replicas else {}),
         "source": spec.origin.source or None,
         "folder": spec.origin.folder or None,
         "sandbox": dict(spec.sandbox),
@@ -77,6 +80,22 @@ def describe_deployment(
         "problems": list(problems.values()),
         "partitions": [] if vitals is None else [_partition(it, machine, vitals) for it in copies],
     } | group
+
+
+def describe_outboxes(boxes: Mapping[str, Waiting]) -> Json:
+    """Return how many messages are held up in outboxes, and why; the keys are their places."""
+    texts = []
+    for problem in sorted({box.problem for box in boxes.values()}, reverse=True):
+        places = [place for place, box in boxes.items() if box.problem == problem]
+        count = sum(boxes[place].messages for place in places)
+        wait = "1 message waits" if count == 1 else f"{count:,} messages wait"
+        texts.append(
+            f"{wait} in its outbox: {problem.rstrip('.')}."
+            if problem
+            else f"{wait} in an outbox that no longer runs. Start or scale up the deployment to "
+            f"deliver, or delete {listed(places)} to discard."
+        )
+    return {"messages": sum(box.messages for box in boxes.values()), "text": " ".join(texts)}
 
 
 def with_stopped_waves(status: Json) -> Json:

@@ -97,6 +97,7 @@ class Gateway:
 
     Attributes:
         on_change: Called with the name of a deployment whose URLs may have changed.
+        leaving: The IDs of replicas that get requests only if no other one serves the route.
     """
 
     def __init__(
@@ -106,6 +107,7 @@ class Gateway:
         revision: Callable[[str, int], Awaitable[Revision]],
     ) -> None:
         self.on_change: Callable[[str], None] = lambda name: None
+        self.leaving: set[str] = set()
         self._catalog = catalog
         self._controller = controller
         self._revision = revision
@@ -536,6 +538,7 @@ class Gateway:
         if not copies:  # a dashboard may serve its path as part of a shorter prefix
             takes = (c for c in self._copies(name) if any(r.takes(scope) for r in self._served(c)))
             copies = list(takes)
+        copies = [copy for copy in copies if copy.id not in self.leaving] or copies
         if len(copies) < 2:
             return copies
         if claim.kind == "app":  # pages and MCP have sessions, so a caller stays with one replica

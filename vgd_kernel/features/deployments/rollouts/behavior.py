@@ -27,6 +27,7 @@ from vgd_kernel.features.deployments.rollouts.measures import (
     Share,
     Times,
     always_fails,
+    loss_score,
     score,
 )
 from vgd_kernel.features.deployments.rollouts.model import Aspect
@@ -277,6 +278,9 @@ class Behavior(BaseModel):
             if min(more[1], fewer[1]) <= 0:
                 return 0.0, 0.0
             own = score(more, fewer, factor, variance)
+            if self.is_in_place and not is_more and 0.9 < base.mean < 1.05 and base.variance < 0.25:
+                bursts = max(1.0, new.variance / max(1 - new.mean, 0.1))
+                own = max(own, loss_score(base, fewer, factor) / bursts)
             is_enough = min(more[0], more[1], fewer[1]) >= MIN_MESSAGES
             return own if is_enough else min(own, SUSPECT), more[0] / more[1] - fewer[0] / fewer[1]
 

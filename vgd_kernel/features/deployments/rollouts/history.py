@@ -33,11 +33,13 @@ class OutcomeHistory:
         self._clock = clock
         self._outcomes: dict[str, list[Outcome]] = {}
         self._watches: dict[str, _Watch] = {}
+        self._unseen_since: dict[str, float] = {}  # when the previous server last saw each flow
         self._unwritten: dict[tuple[str, int], Outcome] = {}
         self._writing = asyncio.Lock()
 
     async def load(self) -> None:
         self._outcomes = await asyncio.to_thread(self._read)
+        self._unseen_since = {each.flow: each.seen for each in self.newest() if each.seen}
 
     def _read(self) -> dict[str, list[Outcome]]:
         outcomes: dict[str, list[Outcome]] = {}
@@ -63,6 +65,7 @@ class OutcomeHistory:
     def forget(self, name: str) -> None:
         self._outcomes.pop(name, None)
         self._watches.pop(name, None)
+        self._unseen_since.pop(name, None)
         self._unwritten = {key: o for key, o in self._unwritten.items() if key[0] != name}
 
     def watch(
@@ -76,11 +79,20 @@ class OutcomeHistory:
         is_degraded: bool = False,
     ) -> None:
         """Record a deployment's current status; the time until now counts as the previous one."""
-        watch = self._spend(name)
+        watch, now = self._spend(name), self._clock()
+        since = self._unseen_since.pop(name, now)
+        if since < now and is_wanted and not (is_up or is_degraded):  # it ended with its server
+            watch.counts, watch.down_s = True, now - since
+            while since < now:
+                end = min(now, since - since % DAY_S + DAY_S)
+                self.of(name)[-1].spend(since, end - since, is_up=False, is_healthy=True)
+                since = end
         if watch.down_s and (is_up or not is_wanted):
             if is_up:  # a flow that is stopped instead has not recovered
                 self.of(name)[-1].recover(self._clock(), watch.down_s)
             watch.down_s = 0.0
+        if not is_wanted:
+            self.of(name)[-1].seen = 0.0
         # startup time is not an outage
         watch.counts = is_wanted and (watch.counts or is_up or is_degraded or has_failed)
         watch.is_up, watch.is_degraded, watch.is_healthy = is_up, is_degraded, is_healthy
@@ -129,6 +141,8 @@ class OutcomeHistory:
 
     async def write_all(self) -> None:
         """Write all that has changed, in one transaction; raises as `write` does."""
+        for name in self._watches:
+            self._spend(name)
         unwritten, self._unwritten = self._unwritten, {}
         try:
             await self.write(unwritten.values())

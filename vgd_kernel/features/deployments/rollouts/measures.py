@@ -59,6 +59,32 @@ def score(
     return max(0.0, log / variance - math.log1p(total / variance) / 2)
 
 
+def loss_score(old: Rate, new: tuple[float, float], factor: float) -> float:
+    """Return the score that fewer messages reach an end that each one reaches at most once.
+
+    `score` assumes Poisson counts, and needs twice the traffic if nearly all used to arrive. This
+    is the binomial likelihood ratio; the null rates are those of Farrington and Manning (1990).
+
+    >>> loss_score(Rate(messages=50, events=50), (60, 120), 1.25) > 12
+    True
+    """
+    (a, m), (b, n) = (min(old.events, old.messages), old.messages), new
+    if a * n <= factor * b * m:
+        return 0.0
+    half = (factor * (m + b) + a + n) / (2 * factor * (m + n))
+    rate = half - math.sqrt(max(0.0, half**2 - (a + b) / (factor * (m + n))))
+    cells = (
+        (a, m * factor * rate),
+        (m - a, m - m * factor * rate),
+        (b, n * rate),
+        (n - b, n - n * rate),
+    )
+    log = sum(
+        seen * math.log(seen / expected) for seen, expected in cells if min(seen, expected) > 0
+    )
+    return max(0.0, log - math.log1p(a + b) / 2)
+
+
 class Rate(BaseModel):
     """Events per message in one revision, with the sums that show how they vary between slices."""
 

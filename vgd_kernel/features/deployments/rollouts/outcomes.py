@@ -4,7 +4,7 @@ A *deployment* is a revision that is not a rollback; it has *failed* if it could
 rolled back. An *incident* is an outage of a flow that had been running, or the life of a failed
 revision; MTTR is their mean length. *Availability* is the share of the monitored time in which
 every partition had a running replica that was not degraded. Time does not count while a flow is
-stopped or no server is monitoring it.
+stopped. Time without a server is an outage, unless the next server finds the flow still running.
 """
 
 from __future__ import annotations
@@ -57,6 +57,7 @@ class Outcome(BaseModel):
         stage: The stage that it was promoted to, if any.
         promoted_from: The deployment and revision that it came from, as ``plant@3``.
         days: Its uptime data, by day number.
+        seen: When its uptime data was last added to; 0 while it is stopped.
         incidents: The end time and the duration in seconds of each incident.
         course: Its rollout, while that is in progress.
     """
@@ -74,6 +75,7 @@ class Outcome(BaseModel):
     stage: str = ""
     promoted_from: str = ""
     days: dict[int, Day] = Field(default_factory=dict)
+    seen: float = 0.0
     incidents: list[tuple[float, float]] = Field(default_factory=list)
     course: WaveRollout | RolloutState | None = Field(default=None, union_mode="left_to_right")
 
@@ -96,6 +98,7 @@ class Outcome(BaseModel):
         is_degraded: bool = False,
     ) -> None:
         """Add time during which it was supposed to run."""
+        self.seen = now
         day = self.days.setdefault(int(now // DAY_S), Day())
         day.watched_s += seconds
         day.down_s += 0.0 if is_up else seconds
@@ -111,7 +114,7 @@ class Outcome(BaseModel):
     def to_json(self) -> dict[str, Any]:
         days, watched_s = self.days.values(), self.watched_s
         return {
-            **self.model_dump(exclude={"days", "incidents", "course"}),
+            **self.model_dump(exclude={"days", "seen", "incidents", "course"}),
             "failed": self.has_failed,
             "availability": _rest(sum(day.down_s for day in days), watched_s),
             "healthy": _rest(sum(day.unhealthy_s for day in days), watched_s),

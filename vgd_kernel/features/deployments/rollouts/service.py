@@ -67,7 +67,7 @@ TIMER_SLACK_S = 0.02
 WRITE_STATE_EVERY_S = 10.0
 """A server crash may lose this much of a rollout's evidence, but never a decision."""
 
-WRITE_TIMES_EVERY_S = 300.0
+WRITE_TIMES_EVERY_S = 60.0
 """A server crash may lose this much uptime data."""
 
 logger = logging.getLogger(__name__)
@@ -182,6 +182,8 @@ class Rollouts:
         """Record a deployment's status. Call it whenever that may have changed."""
         item, outcome = self._controller.machine.items.get(name), self.outcome(name)
         if item is None or outcome is None or name not in self._catalog:
+            return
+        if item.phase == "settling":  # it may have outlived the previous server
             return
         has_canary = self._catalog.get(name).split is not None
         copies = [copy for copy in item.wanted() if not (has_canary and is_canary(copy.id))]

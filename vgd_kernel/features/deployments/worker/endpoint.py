@@ -32,7 +32,11 @@ from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED, crossing_of, peers_of
 from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.mesh_member import WorkerMesh
-from vgd_kernel.features.deployments.worker.monitoring import read_worker, undelivered
+from vgd_kernel.features.deployments.worker.monitoring import (
+    await_delivery,
+    read_worker,
+    undelivered,
+)
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.edge.outbox import waiting_messages
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
@@ -94,6 +98,7 @@ class Endpoint:
         self.busy_limit_s: float | None = None  # as the server has set it
         self.uplink: Uplink | None = None
         self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
+        self.outboxes: Callable[[], dict[str, Any]] = dict  # those that are held up
         self.extra_modules: tuple[str, ...] = ()  # for the planner
         self.operations: dict[str, Callable[[dict[str, Any]], Awaitable[Any]]] = {}  # of features
         self.expulsion = ""  # why a server made this worker exit with an error
@@ -295,7 +300,10 @@ class Endpoint:
                 is_current = flow.order.epoch == request["epoch"]
                 return flow.state.confirm(request["version"]) if is_current else None
             case "measure":
-                return read_worker(self._host)
+                return read_worker(self._host, is_for_server=True)
+            case "outboxes":
+                await await_delivery(lambda: waiting_messages(request["of"]), request["limit_s"])
+                return self.outboxes()
             case "cluster":
                 return self._membership.belong(str(request["cluster"]))
             case "mesh":
@@ -357,7 +365,9 @@ class Endpoint:
         if progress := self.table_progress():
             counts["tables"] = progress
         if waiting := undelivered(self._host):
-            counts |= {"undelivered": waiting, "outboxes": dict(waiting_messages())}
+            counts["undelivered"] = waiting
+        if outboxes := self.outboxes():
+            counts["held_up"] = outboxes
         return {
             **self._vitals.read(),
             **counts,

@@ -7,7 +7,7 @@ import contextlib
 import logging
 import threading
 import time
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
@@ -60,6 +60,8 @@ UNKNOWN_KEY_EVERY_S = 60.0
 SERVER_FIRST_S = 6.0
 """How long a flow whose saved state is behind a server's waits for that server after a reboot."""
 
+MAX_ENDED = 500
+
 logger = logging.getLogger(__name__)
 
 
@@ -71,6 +73,7 @@ class FlowHost:
         http: The HTTP routes of its flows; None if its services have no HTTP server.
         activity: Records the flow that each thread is executing.
         check_lease: Calls `hold`; it is called before a flow continues after a long call.
+        ended: The counters that ended since a server last asked; see `HostedFlow.on_end`.
     """
 
     def __init__(
@@ -95,6 +98,7 @@ class FlowHost:
         self._environment = environment
         self._home = home
         self.check_lease: Callable[[], None] = lambda: None
+        self.ended: deque[object] = deque(maxlen=MAX_ENDED)
         self._is_holding = False
         self._check_due_s = 0.0
         self._thread = threading.get_ident()
@@ -243,6 +247,7 @@ class FlowHost:
                 folder=folder,
             )
             flow = self._flows[order.name] = await self._launch(order, options)
+            flow.on_end = self.ended.append
             await self._save(flow)
             if prepared and order.is_local:
                 for name in await asyncio.to_thread(prepared.changed_in, folder.path):

@@ -28,6 +28,8 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection import Inspection
+from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
+from vgd_kernel.services.telemetry.readings import Json
 
 PushFrame = Callable[[dict[str, Any]], None]
 
@@ -46,6 +48,7 @@ class HostedFlow:
         document: The running flow.
         recording: Its recent log lines and debug messages.
         wires: Its wires to other replicas; None without an exchange.
+        on_end: Gets its name, and the last reported and the final reading of counters that end.
     """
 
     def __init__(
@@ -76,6 +79,8 @@ class HostedFlow:
             mirror=None if saved is None else saved.mirror,
             is_on_disk=(lambda: False) if saved is None else saved.is_current,
         )
+        self.on_end: Callable[[tuple[str, Json | None, Json]], None] = lambda ended: None
+        self._reported: Json | None = None
         self._is_held = False
         self._failing: FailingNodes | None = None
         self._watchers: dict[object, PushFrame] = {}
@@ -130,6 +135,7 @@ class HostedFlow:
 
     def _prepare(self, run: Run) -> None:
         run.custody.is_available = True
+        run.meter.before_mark = self._end_counters
         self.inspection.prepare(run)
         if replica_of(self.order.name) >= FIRST_DEVICE:  # a group's totals would hide one device
             self._failing = FailingNodes(run)
@@ -165,6 +171,7 @@ class HostedFlow:
         if self.wires is not None:
             self.wires.wires.renew(order.epoch)
             self.wires.lead(order.wiring)
+        self._end_counters(is_reset=False)  # those of removed nodes are gone afterward
         try:
             await self.run.deploy(document, kind, strict=order.strict)
             if order.strict:
@@ -186,6 +193,19 @@ class HostedFlow:
         except FlowInvalidError:
             await self.run.deploy(self.document, "nodes", strict=False)
             raise
+
+    def measure(self, *, is_reported: bool) -> Json:
+        """Return its counters since the last deployment, and its revision."""
+        reading = self.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
+        reading["revision"] = self.order.revision
+        if is_reported:
+            self._reported = reading
+        return reading
+
+    def _end_counters(self, *, is_reset: bool = True) -> None:
+        self.on_end((self.order.name, self._reported, self.measure(is_reported=True)))
+        if is_reset:
+            self._reported = None
 
     def counts(self) -> dict[str, int]:
         """Return how many messages its nodes have handled, and how many wait."""
@@ -292,6 +312,7 @@ class HostedFlow:
 
     async def stop(self) -> None:
         """Stop the run, and push its last records and frame."""
+        self._end_counters(is_reset=False)
         try:
             await self.run.stop()
             if self.wires is not None:

@@ -6,11 +6,11 @@ import asyncio
 import logging
 import math
 import time
+from collections.abc import Callable
 
 from vgd_kernel.features.deployments.replicas import copy_labels
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.edge.outbox import waiting_messages
-from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import Json, process_samples, read_process, run_samples
 from vgd_kernel.services.telemetry.snapshot import Sample
 
@@ -54,19 +54,20 @@ class Readiness:
 
 def undelivered(host: FlowHost) -> int:
     """Return how many messages wait on this worker's disk, in outboxes and for other workers."""
-    return waiting_messages().total() + (host.exchange.backlogs.waiting() if host.exchange else 0)
+    return waiting_messages() + (host.exchange.backlogs.waiting() if host.exchange else 0)
 
 
-async def _deliver_waiting(host: FlowHost) -> None:
-    before, deadline_s = math.inf, 0.0
-    while count := undelivered(host):
+async def await_delivery(waiting: Callable[[], int], limit_s: float = math.inf) -> int:
+    """Wait while a count of undelivered messages keeps falling; return what is left."""
+    before, stall_s, end_s = math.inf, 0.0, time.monotonic() + limit_s
+    while count := waiting():
         if count < before:
-            deadline_s = time.monotonic() + OUTBOX_STALL_S
-        elif time.monotonic() > deadline_s:
-            logger.warning("Stopping with %d undelivered messages, which stay on disk", count)
-            return
+            stall_s = time.monotonic() + OUTBOX_STALL_S
+        if time.monotonic() > min(stall_s, end_s):
+            break
         before = count
         await asyncio.sleep(POLL_S)
+    return count
 
 
 async def drain(host: FlowHost) -> None:
@@ -81,21 +82,21 @@ async def drain(host: FlowHost) -> None:
             ):
                 await asyncio.sleep(POLL_S)
             await asyncio.gather(*(host.get(name).run.idle(IDLE_WAIT_S) for name in host.counts()))
-            await _deliver_waiting(host)
+            if count := await await_delivery(lambda: undelivered(host)):
+                logger.warning("Stopping with %d undelivered messages, which stay on disk", count)
     except TimeoutError:
         logger.warning("Stopping with unfinished work after the drain timeout of %g s", timeout_s)
 
 
-def read_worker(host: FlowHost) -> Json:
-    """Return the reading of a worker: its ``process``, and its ``copies`` by ID."""
-    flows = (host.get(name) for name in host.counts())
-    copies = {
-        flow.order.name: flow.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
-        | {"revision": flow.order.revision}
-        for flow in flows
-    }
-    process = read_process() | {"vgd_worker_outbox_messages": waiting_messages().total()}
-    return {"process": process, "copies": copies}
+def read_worker(host: FlowHost, *, is_for_server: bool = False) -> Json:
+    """Return the reading of a worker: its ``process``, and its ``copies`` by ID.
+
+    A server also gets the ``ended`` counters since its last request; see `FlowHost.ended`.
+    """
+    copies = {name: host.get(name).measure(is_reported=is_for_server) for name in host.counts()}
+    process = read_process() | {"vgd_worker_outbox_messages": waiting_messages()}
+    ended = [host.ended.popleft() for _ in range(len(host.ended) if is_for_server else 0)]
+    return {"process": process, "copies": copies, "ended": ended}
 
 
 def worker_samples(host: FlowHost, name: str) -> list[Sample]:

@@ -38,7 +38,7 @@ FAILURES_BEFORE_WARNING = 2
 MAX_WAIT_S = 86_400.0
 """Maximum receipt timeout. Each timeout resends the message to a node that may still hold it."""
 STALLED_S = 5.0
-"""When one message takes longer, the time counts as ``stalled_seconds`` in the node's metrics."""
+"""Older messages are a backlog. A delivery that takes longer counts as ``stalled_seconds``."""
 PERMANENT_FAILURES = frozenset({400, 413, 422})
 """HTTP statuses that mean the message is invalid, so a retry would fail too."""
 
@@ -297,13 +297,15 @@ class OutboxForwarder:
         self._resets = self._damaged = self._counted = 0
         self._problem = ""
         self._shown: tuple[object, ...] = ()
-        self._busy_since_s = math.inf
+        self._busy_since_s = self._oldest_s = math.inf
+        self._queue: Queue | None = None
         ctx.on_close(self._remove_finished)
         ctx.spawn(self._run(), source=True)
 
     def _count_stall(self) -> None:
         if self._ctx.now() - self._busy_since_s >= STALLED_S:
             self._ctx.count({"stalled_seconds": 1})
+        self._show(self._problem)
 
     def on_receipt(self, receipt: Receipt) -> None:
         """Record a downstream node's success or failure with a message."""
@@ -380,6 +382,7 @@ class OutboxForwarder:
     def _read(self, queue: Queue) -> list[Stored]:
         items = queue.first(max(BATCH, self._at_once))
         self._writer.count, self._damaged = queue.count, queue.damaged
+        self._queue, self._oldest_s = queue, items[0].time_s if items else math.inf
         return items
 
     async def _remove_finished(self) -> None:
@@ -480,6 +483,9 @@ class OutboxForwarder:
 
     def _show(self, problem: str) -> None:
         self._problem = problem
+        if self._queue is not None:
+            is_late = self._ctx.time() - self._oldest_s >= STALLED_S
+            self._queue.problem = (problem or "the receiver is slow") if is_late else ""
         count, dropped = self._writer.count - len(self._finished), self._writer.dropped
         if (count, dropped, problem) == self._shown:
             return

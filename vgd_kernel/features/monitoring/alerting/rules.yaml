@@ -25,12 +25,14 @@ groups:
             lost. Check their memory, and look for a message that crashes a node every time.
 
       # The `and` leaves out the errors of revisions that were rolled back, and of removed flows.
+      # A replica that restarts or moves has no rate for a while, which is no recovery.
       - alert: VgdFlowErrors
         expr: >-
-          sum by (flow) (rate(vgd_flow_errors_total[5m]) and vgd_flow_errors_total)
-          / clamp_min(
-          sum by (flow) (rate(vgd_flow_inputs_total[5m]) and vgd_flow_inputs_total), 0.1) > 0.05
+          clamp_max(
+          (sum by (flow) (rate(vgd_flow_errors_total[5m]) and vgd_flow_errors_total) > 0.005)
+          / sum by (flow) (rate(vgd_flow_inputs_total[5m]) and vgd_flow_inputs_total), 1) > 0.05
         for: 2m
+        keep_firing_for: 1m
         labels: {severity: warning}
         annotations:
           summary: >-
@@ -78,12 +80,13 @@ groups:
       - alert: VgdFlowBacklog
         expr: vgd_backlog_messages > 0
         for: 5m
+        keep_firing_for: 15s
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} messages of {{ $labels.flow }} are queued on a worker's disk."
           runbook: >-
-            `vgd ps` shows the worker and the reason. They are safe as long as that disk
-            is. When the log of a wire is full, the flow's sources have to wait.
+            `vgd ps` shows the reason. They are safe as long as that disk is. When the log of a wire
+            is full, the flow's sources have to wait; a full outbox drops or rejects messages.
 
       # Only the buckets around the threshold decide, and the others are most of all series.
       - alert: VgdFlowSlow

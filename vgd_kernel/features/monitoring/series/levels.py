@@ -45,7 +45,8 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
     """Return the levels of a flow by their short names; what is not known is left out."""
     of = {"flow": flow} if flow != ALL_FLOWS else {}
     levels: dict[str, float | None] = {"queued": snapshot.total("vgd_flow_queued", **of)}
-    if snapshot.elapsed_s and snapshot.select("vgd_flow_messages_total", **of):
+    is_counted = snapshot.select(_RATES["messages"], **of)
+    if snapshot.elapsed_s and (is_counted or snapshot.increase(_RATES["inputs"], **of)):
         levels |= {short: snapshot.rate(name, **of) for short, name in _RATES.items()}
         buckets = snapshot.buckets("vgd_flow_latency_seconds", **of)
         levels |= {"p50_s": quantile(0.5, buckets), "p99_s": quantile(0.99, buckets)}

@@ -11,11 +11,11 @@ deployment's condition, as in ``vgd ps``, refined by the health for a running fl
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, flow_levels
-from vgd_kernel.features.monitoring.series.store import SeriesStore
+from vgd_kernel.features.monitoring.series.store import STEPS_S, Key, SeriesStore, series_key
 from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 
@@ -31,6 +31,8 @@ FAILING_SHARE, DEGRADED_SHARE = 0.05, 0.01
 
 FULL_QUEUE_SHARE = 0.8
 
+WARNING = "vgd_flow_warning"
+
 
 def overview_now(
     snapshot: Snapshot,
@@ -38,10 +40,7 @@ def overview_now(
     alerts: Iterable[Mapping[str, Any]],
 ) -> Json:
     """Return the overview of the newest snapshot; deployments and alerts are their JSON."""
-    firing: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
-    for alert in alerts:
-        if alert["state"] == "firing" and not alert["silenced"] and alert["severity"] != "info":
-            firing[alert["labels"].get("flow", "")].append(alert)
+    firing = _firing(alerts)
     rows = []
     for deployment in deployments:
         name = deployment["name"]
@@ -50,7 +49,7 @@ def overview_now(
             *_by_state(deployment),
             *_by_errors(levels, _worst_node(snapshot, name) if levels.get("errors") else ""),
             *_by_queue(snapshot, name),
-            *_by_outbox(snapshot, name),
+            *_by_outbox(snapshot, deployment),
             *_by_services(deployment),
             *(("degraded", alert["summary"]) for alert in firing[name]),
         ]
@@ -58,18 +57,62 @@ def overview_now(
     return _overview(snapshot.time_s, rows, flow_levels(snapshot, ALL_FLOWS), is_live=True)
 
 
+def _firing(alerts: Iterable[Mapping[str, Any]]) -> dict[str, list[Mapping[str, Any]]]:
+    firing: dict[str, list[Mapping[str, Any]]] = defaultdict(list)
+    for alert in alerts:
+        if alert["state"] == "firing" and not alert["silenced"] and alert["severity"] != "info":
+            firing[alert["labels"].get("flow", "")].append(alert)
+    return firing
+
+
+def warnings_of(
+    snapshot: Snapshot,
+    deployments: Iterable[Mapping[str, Any]],
+    alerts: Iterable[Mapping[str, Any]],
+) -> Iterator[tuple[Key, float]]:
+    """Yield a point for each flow with a warning that its levels do not show.
+
+    The reasons leave out figures, because each wording is a series.
+    """
+    firing = _firing(alerts)
+    for deployment in deployments:
+        name = deployment["name"]
+        causes = {
+            "Its queue was nearly full.": _by_queue(snapshot, name),
+            "Messages were waiting in its outbox.": _by_outbox(snapshot, deployment),
+            "It had an incident, exceeded a limit, or had a rollout on hold.": any(
+                health != "healthy" for health, _ in _by_services(deployment)
+            ),
+            **{
+                f"The alert {alert['labels']['alertname']} was firing.": 1 for alert in firing[name]
+            },
+            f"It was {shown(deployment)['state']}.": _by_state(deployment),
+        }
+        if reason := next(filter(causes.get, causes), ""):
+            yield series_key(WARNING, flow=name, reason=reason), 1
+
+
 def overview_at(store: SeriesStore, time_s: float, *, within_s: float) -> Json:
-    """Return the overview from the last samples within ``within_s`` before a time.
+    """Return the overview from the last snapshot within ``within_s`` before a time.
 
     Coarser values are used where only those remain.
     """
     flows: dict[str, dict[str, float]] = defaultdict(dict)
-    for span_s in (within_s, 60.0, 900.0):
-        start_s = time_s - span_s
-        for short, name in FLOW_SERIES.items():
-            for series in store.read(name, start_s=start_s, end_s=time_s):
-                flows[series.labels["flow"]][short] = series.values[-1]
-        if flows:
+    warnings: dict[str, str] = {}
+    shorts = {name: short for short, name in FLOW_SERIES.items()}
+    for span_s in (within_s, *STEPS_S[1:]):
+        recent = [
+            series
+            for name in (*shorts, WARNING)
+            for series in store.read(name, start_s=time_s - span_s, end_s=time_s)
+        ]
+        last_s = max((series.times[-1] for series in recent), default=None)
+        if last_s is not None and (span_s == within_s or last_s % span_s == 0):  # or it is a gap
+            for series in (each for each in recent if each.times[-1] == last_s):
+                if series.name == WARNING:
+                    warnings[series.labels["flow"]] = series.labels["reason"]
+                else:
+                    flows[series.labels["flow"]][shorts[series.name]] = series.values[-1]
             break
     total = flows.pop(ALL_FLOWS, {})
     rows = []
@@ -83,6 +126,8 @@ def overview_at(store: SeriesStore, time_s: float, *, within_s: float) -> Json:
         elif levels.get("faults"):
             verdicts.insert(0, ("degraded", "Some of its nodes were failing."))
             state = "degraded"
+        elif name in warnings:
+            verdicts.append(("degraded", warnings[name]))
         rows.append(_row(name, levels, verdicts, state))
     return _overview(time_s, rows, total, is_live=False)
 
@@ -95,7 +140,7 @@ def _by_state(deployment: Mapping[str, Any]) -> list[Verdict]:
     condition = shown(deployment)
     state, reason = condition["state"], condition["reason"]
     if deployment["desired"] != "running":
-        return [("stopped", reason)]
+        return [("stopped", reason or deployment.get("outboxes", {}).get("text", ""))]
     if state == "running":
         return []
     health = "degraded" if state in ("starting", "busy", "degraded") else "failing"
@@ -134,8 +179,11 @@ def _by_queue(snapshot: Snapshot, flow: str) -> list[Verdict]:
     return []
 
 
-def _by_outbox(snapshot: Snapshot, flow: str) -> list[Verdict]:
-    if snapshot.increase("vgd_node_counted_total", flow=flow, what="stalled_seconds"):
+def _by_outbox(snapshot: Snapshot, deployment: Mapping[str, Any]) -> list[Verdict]:
+    if "outboxes" in deployment:
+        return [("degraded", deployment["outboxes"]["text"])]
+    # a worker of an older release reports only this
+    if snapshot.increase("vgd_node_counted_total", flow=deployment["name"], what="stalled_seconds"):
         return [("degraded", "Its outbox cannot deliver; messages are buffered on disk.")]
     return []
 

@@ -6,17 +6,25 @@ import asyncio
 import contextlib
 import logging
 import math
+import time
 import zlib
 from collections import defaultdict
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
+from itertools import chain
 from pathlib import Path
 
 from vgd_kernel.features.edge.model import Queue
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.influx import MAX_NS, Influx, InfluxError, Version, check, line
-from vgd_kernel.features.monitoring.series.levels import levels_of
-from vgd_kernel.features.monitoring.series.store import DAY_S, Retention, SeriesStore
+from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, levels_of
+from vgd_kernel.features.monitoring.series.store import (
+    DAY_S,
+    Key,
+    Retention,
+    SeriesStore,
+    series_key,
+)
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model.errors import PlatformError, RequestError
 from vgd_kernel.model.net.http import HttpSession
@@ -76,9 +84,10 @@ class Recorder:
         if self.export is not None:
             self._tasks.spawn(self.export.run())
 
-    async def take(self, snapshot: Snapshot) -> None:
+    async def take(self, snapshot: Snapshot, more: Iterable[tuple[Key, float]] = ()) -> None:
         try:
-            await asyncio.to_thread(self.store.append, snapshot.time_s, levels_of(snapshot))
+            points = chain(levels_of(snapshot), more)
+            await asyncio.to_thread(self.store.append, snapshot.time_s, points)
             self._problem = ""
         except PlatformError as error:
             if not self._problem:
@@ -97,9 +106,15 @@ class Recorder:
         if self.export is not None:
             await self.export.close()
         try:
-            await asyncio.to_thread(self.store.close)
+            await asyncio.to_thread(self._close_store)
         except PlatformError as error:
             logger.warning("The latest metrics were not recorded: %s", error)
+
+    def _close_store(self) -> None:
+        with contextlib.closing(self.store):
+            if FLOW_SERIES["up"] in self.store.names():  # a moment without flows marks the end
+                end = series_key(FLOW_SERIES["queued"], flow=ALL_FLOWS), 0
+                self.store.append(time.time(), [end])
 
 
 def _open_store(path: Path, retention: Retention) -> SeriesStore:

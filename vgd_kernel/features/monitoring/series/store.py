@@ -301,8 +301,11 @@ class SeriesStore:
                 blocks.append(Block.of_samples(newest.times, newest.values).between(start_s, end_s))
             for level, span_s in enumerate(SPANS_S):
                 if level > tier:
-                    first_s = min((it.times[0] for it in blocks if it.times), default=None)
-                    if first_s is not None:
+                    # a gap among the finer blocks stays a gap
+                    finer = "SELECT min(start_s) FROM block WHERE series = ? AND tier < ?"
+                    starts = [it.times[0] for it in blocks if it.times]
+                    starts += filter(None, self._database.read(finer, (number, level))[0])
+                    if (first_s := min(starts, default=None)) is not None:
                         end_s = min(end_s, first_s // STEPS_S[level] * STEPS_S[level])
                     if end_s <= start_s:
                         break
