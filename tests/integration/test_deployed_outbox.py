@@ -45,6 +45,8 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
         await service.scale("f", "main", 2)
         await until(lambda: (tmp_path / "away/log").read_text().split() == ["2", "1"])
         await until(lambda: not held_up()["messages"])
+        changed = await service.put("f", flow, placement=Placement(replicas=3))
+        assert changed["warnings"][-1].startswith("The replica count stays 2")
 
 
 async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):

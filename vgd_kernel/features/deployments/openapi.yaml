@@ -1202,7 +1202,7 @@ components:
         change_failure_rate: {type: [number, "null"]}
         incidents: {type: integer, description: The number of resolved outages and failed revisions.}
         mttr_s: {type: [number, "null"], description: "The mean time to recovery, in seconds."}
-        availability: {type: [number, "null"], description: "The fraction of the monitored time during which every partition had a running replica, in whole UTC days."}
+        availability: {type: [number, "null"], description: "The fraction of the time during which every partition had a running replica, in whole UTC days."}
         healthy: {type: [number, "null"], description: The fraction of that time during which no fitness limit was exceeded.}
     Revision:
       type: object

@@ -360,6 +360,9 @@ class Deployments:
                 await self._restart(name)
             more = [*await asyncio.to_thread(_unstarted_steps, entries)]
             more += map(str, await asyncio.to_thread(table.secrets.missing, entries))
+            asked, runs = draft.placement.replicas, changed["placement"].get("replicas", 1)
+            if last and asked not in (last.placement.replicas, runs):
+                more += [f"The replica count stays {runs}, as it was scaled. Change it with scale."]
             changed = self._with_warnings(name, changed, *self._value_warnings(draft, named), *more)
             if note:
                 self.journal(name).note(note, level="warn")
