@@ -85,6 +85,22 @@ async def test_what_a_revision_or_replica_counts_after_its_last_sample_is_not_lo
 
 
 @pytest.mark.asyncio
+async def test_a_message_that_crosses_to_another_worker_is_one_input(platform):
+    entries = flow("far")
+    for entry, site in zip(entries[1:], ("east", "west"), strict=True):
+        entry["vgd"] = {"placement": {"labels": {"site": site}}}
+    await platform.deployments.put("plant", entries)
+    await until(lambda: platform.deployments.describe("plant")["state"] == "running")
+    await platform.deployments.send("plant", "a", {"payload": 1})
+
+    async def has_arrived():
+        return (await platform.collector.collect()).total("vgd_node_messages_total", node="b")
+
+    await until(has_arrived)
+    assert (await platform.collector.collect()).total("vgd_flow_inputs_total") == 1
+
+
+@pytest.mark.asyncio
 async def test_a_source_or_a_subscriber_that_fails_does_not_take_the_others_along(caplog):
     collector, snapshots = Collector(), []
     collector.add_source(lambda: 1 / 0)
@@ -103,6 +119,7 @@ async def test_a_source_or_a_subscriber_that_fails_does_not_take_the_others_alon
         pytest.param([(900, 5000), (905, 5010)], [0, 10], id="a copy that ran before the server"),
         pytest.param([(5, 10), (2, 40)], [10, 40], id="a restart that overtakes its count"),
         pytest.param([(5, 10), None, (15, 30)], [10, 0, 20], id="a round without an answer"),
+        pytest.param([(5, 10), None, (3, 30)], [10, 0, 30], id="a stop and a start"),
     ],
 )
 def test_counters_become_increases(rounds, increases):

@@ -7,7 +7,7 @@ that a reading can start at 0 and a revision is never blamed for its predecessor
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
@@ -62,12 +62,15 @@ class Meter:
         if id in self._world.nodes:
             self._world.reports.count(self._world.nodes[id], amounts)
 
-    def read(self, bounds_s: Sequence[float], *, since_deploy: bool = False) -> dict[str, Any]:
+    def read(
+        self, bounds_s: Sequence[float], *, since_deploy: bool = False, fed: Collection[str] = ()
+    ) -> dict[str, Any]:
         """Return the counters as a JSON object.
 
         Args:
             bounds_s: Upper bounds of the buckets of latency, rising.
             since_deploy: Count from the last deployment in place, not from the start of the run.
+            fed: The nodes that another partition sends to; their messages are no inputs.
 
         Returns:
             ``counted_s``, ``busy_s``, ``inputs``, ``dropped`` (at the limits of queues and wires),
@@ -84,6 +87,7 @@ class Meter:
             for id, counters in self._count().items()
         }
         wired = {id for node in nodes.values() for wires in node.plan.wires for id in wires}
+        wired.update(fed)
         entrances = (
             row
             for id, row in rows.items()

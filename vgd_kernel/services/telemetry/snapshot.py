@@ -195,7 +195,8 @@ class Differences:
             if name == "vgd_copy_counted_seconds":
                 copy = labels.get("copy", ""), labels.get("revision", "")
                 starts[copy] = counted_s
-                if counted_s < self._starts.get(copy, 0.0):
+                # one that the last round missed is two rounds old
+                if counted_s < self._starts.get(copy, 1.5 * elapsed_s):
                     restarted.add(copy)
                 elif copy not in self._starts and counted_s > 3 * elapsed_s + _LATE_S:
                     adopted.add(copy)

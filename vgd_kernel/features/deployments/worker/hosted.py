@@ -196,7 +196,8 @@ class HostedFlow:
 
     def measure(self, *, is_reported: bool) -> Json:
         """Return its counters since the last deployment, and its revision."""
-        reading = self.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True)
+        fed = [id for crossing in self.order.wiring["in"] for id in crossing["targets"]]
+        reading = self.run.meter.read(LATENCY_BOUNDS_S, since_deploy=True, fed=fed)
         reading["revision"] = self.order.revision
         if is_reported:
             self._reported = reading
