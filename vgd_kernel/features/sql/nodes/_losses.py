@@ -19,7 +19,7 @@ CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
 TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
-_OTHERS = re.compile(r"DATE|TIME|YEAR|MONEY|BOOLEAN")
+_OTHERS = re.compile(r"DATE|TIME|INTERVAL|YEAR|MONEY|BOOLEAN")
 _NO_TEXT = re.compile(rf"{NUMERIC.pattern}|BOOL")
 _NUMBER = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 _SINGLE = ("REAL", "FLOAT")
@@ -139,6 +139,10 @@ def _effect(cell: str, type: str, database: Database) -> str:
     for types, cells, effect in _REPLACED:
         if re.search(types, type) and re.match(cells, cell):
             return effect
+    if re.search(r":\d\d\.\d{6}0*[1-9]", cell) and re.match(
+        r"DATETIME|INTERVAL|TIME(?!\w*_NS)", type
+    ):
+        return "drops nanoseconds. Round the times first, or store them as text"
     if type.startswith(("DATE", "TIME")):
         if database.dialect == "postgresql" and re.match(r"-?[1-9]\d* day", cell):
             return "wraps durations at 24 hours. Store them as INTERVAL"
@@ -146,8 +150,6 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
         default = 0 if database.dialect == "mysql" else _DIGITS.get(type, 9)
         digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
-        if re.search(r":\d\d\.\d{6}0*[1-9]", cell) and type not in ("DATE", "TIMESTAMP_NS"):
-            return "drops nanoseconds. Round the times first, or store them as text"
         if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
             return f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
         if type == "DATE" and re.search(r"\d[T ][0:.]*[1-9]", cell):
@@ -160,6 +162,8 @@ def _effect(cell: str, type: str, database: Database) -> str:
             return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
         if clock and not clock[1] and "WITH TIME ZONE" in type:
             return "assumes the session's time zone. Give the times their own zone first"
+    elif type.startswith("INTERVAL"):
+        return ""
     elif database.dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
         return "stores 1:30:00 as 13000. Use TIME_TO_SEC() for seconds"
     elif re.match(r"0\d", cell):

@@ -40,7 +40,7 @@ def numbers(table: Table, name: str, field: str) -> str:
     """
     code, kind = table.column(name), table.kind(name)
     if table.frame is None or table.frame[name].dtype.kind in "iufbm":
-        return code
+        return code + finer_unit(table, name)
     if is_arrow_decimal(table, name):
         return f"decimal_floats({code})"
     advice = 'Choose another column, or convert this one with "clean table".'
@@ -54,6 +54,12 @@ def numbers(table: Table, name: str, field: str) -> str:
         code = f"plain_numbers({code})"
         _warn_of_unclear_point(table, name, table.frame[name].astype("string"))
     return converted(table, name, f"parse_numbers({code})", "number", advice, field)
+
+
+def finer_unit(table: Table, name: str) -> str:
+    """Return the code that lets durations in seconds or milliseconds hold their fractions."""
+    dtype = "" if table.frame is None else table.frame[name].dtype.name
+    return '.astype("timedelta64[us]")' * (dtype in ("timedelta64[s]", "timedelta64[ms]"))
 
 
 def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> None:
@@ -174,10 +180,14 @@ def is_free_text(table: Table, name: str) -> bool:
 
 def comparable(table: Table, name: str, field: str, template: str = "comparable_text({})") -> str:
     """Return the code of a column in the type that sorts naturally: 9 before 10."""
+    from pandas.api.types import is_list_like
+
     if not is_free_text(table, name):
         return table.column(name)
     assert table.frame is not None, "it holds text"
-    if (kind := functions()["order_kind"](table.frame[name])) == "number":
+    if (column := table.frame[name]).dtype == object and any(map(is_list_like, column)):
+        table.warn(f'Column "{name}" has lists or objects, which are ordered as text.')
+    if (kind := functions()["order_kind"](column)) == "number":
         if not functions()["has_letter_codes"](table.frame[name]):
             numbers(table, name, field)  # reports nonnumeric cells
     elif kind != "text":

@@ -166,6 +166,9 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
         code = f'decimal_math({scope.decimals(left)}, "{sign}", {scope.decimals(right)})'
         return Value(code, "number", is_decimal=True)
+    if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
+        code = f"decimal_remainder({scope.decimals(left)}, {scope.decimals(right)})"
+        return Value(code, "number")
     return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
 
 
@@ -333,6 +336,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         if sign in ("==", "!=") and right.is_single:
             among = Value(f"{left.code}.isin([{right.code}])", "boolean")
             return among if sign == "==" else operate(scope, "not", [among])
+    if left.kind == right.kind == "boolean" and not right.is_single:
+        left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if _needs_all_digits(scope, left, right):
         if sign in ("==", "!="):
             _warn_of_codes(scope, left, right)
@@ -402,7 +407,13 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         code = scope.series(subject).within()
         if filled and all(type(item.constant) is datetime.date for item in filled):
             code += ".dt.normalize()"
-        code += f".isin([{', '.join(item.code for item in filled)}])"
+        items_code = f"[{', '.join(item.code for item in filled)}]"
+        if value.column and (frame := scope.table.frame) is not None:
+            is_short = (
+                frame[value.column].dtype == "float32"
+            )  # then 0.1 is that of 32 bits, as in =
+            items_code = f"np.float32({items_code})" if is_short else items_code
+        code += f".isin({items_code})"
     among = Value(code, "boolean")
     if len(filled) == len(items):
         return among

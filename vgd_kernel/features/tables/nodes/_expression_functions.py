@@ -116,7 +116,9 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):
             first, is_decimal = Value(f"as_decimals({scope.decimals(first)})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
-        elif name in _GROWING:
+        elif name == "rank" and first.is_decimal:
+            first = Value(scope.decimals(first), "number")
+        elif name in (*_GROWING, "sqrt", "exp", "log", "log10"):  # of int8, NumPy's are float16
             first = operand(scope, first, keeps_arrow=True)
         elif parameters[0] in _KINDS:
             first = scope.to(_KINDS[parameters[0]], first)
@@ -137,17 +139,17 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         codes[0] = scope.series(first).within()
         if name == "abs" and first.is_whole:
             codes[0] = f"expect_negatable({codes[0]})"
-    if name in ("mean", "median", "std") and _has_no_values(scope, codes[0]):
+    if name in ("mean", "median", "std") and _lacks_values(scope, codes[0], 1 + (name == "std")):
         return Value(f'column_summary({codes[0]}, "{name}")', kind)
     code = template.format(*codes, table=scope.table)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
 
 
-def _has_no_values(scope: Scope, code: str) -> bool:
-    """Return whether a column has a type but only empty cells."""
+def _lacks_values(scope: Scope, code: str, least: int = 1) -> bool:
+    """Return whether a column has a type but too few values for an aggregate."""
     table = scope.table
     cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
-    return cells is not None and cells.dtype != object and not cells.count()
+    return cells is not None and cells.dtype != object and cells.count() < least
 
 
 def check_pattern(pattern: str, field: str, span: Span | None = None) -> re.Pattern[str]:
@@ -313,10 +315,14 @@ def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if table.frame is not None:
         dates, *numbers = (evaluate(each, {table.name: table.frame}) for each in (code, *parts))
         has_parts = numbers[0].notna() & numbers[1].notna() & numbers[2].notna()
-        if (is_wrong := (has_parts & dates.isna()).to_numpy()).any():
-            year, month, day = map(functions()["spell_cells"], numbers)
-            places = named_cells(year + "-" + month + "-" + day, is_wrong)
-            table.warn(f"date(…) is empty where its parts are no date: {places}.")
+        for text, rows in (
+            ("is empty where its parts are no date", has_parts & dates.isna()),
+            ("adds no century to a year below 100", dates.dt.year < 100),
+        ):
+            if rows.any():
+                year, month, day = map(functions()["spell_cells"], numbers)
+                places = named_cells(year + "-" + month + "-" + day, rows.to_numpy())
+                table.warn(f"date(…) {text}: {places}.")
     return Value(code, "date", is_day=True)
 
 
@@ -341,7 +347,7 @@ def _extreme(name: str) -> Write:
             if frame is not None and not len(frame):  # pandas would give floats
                 code = f"common_type({code}.astype('object'), {column})[0]"
             return same[0].like(code)
-        if kinds != {"text"} and _has_no_values(scope, column):
+        if kinds != {"text"} and _lacks_values(scope, column):
             return same[0].like(f'column_summary({column}, "{name}")')
         if kinds == {"text"} and frame is not None and first.column:
             is_code = functions()["has_codes"](frame[first.column])

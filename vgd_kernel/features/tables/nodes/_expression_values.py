@@ -257,6 +257,7 @@ class Scope:
             code, frame = f"pd.to_timedelta({value.code})", self.table.frame
             if frame is not None and value.column and "pyarrow" in frame[value.column].dtype.name:
                 code += '.astype("timedelta64[ns]")'  # Arrow's cannot be multiplied by floats
+            code += _columns.finer_unit(self.table, value.column) if value.column else ""
         else:
             raise self._type_error("duration", value)
         return Value(code, "duration", is_single=value.is_single, span=value.span)

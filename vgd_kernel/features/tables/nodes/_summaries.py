@@ -8,6 +8,7 @@ from typing import Literal
 
 from vgd_kernel.features.tables.nodes._columns import (
     comparable,
+    dates,
     exact_numbers,
     is_arrow_decimal,
     is_category,
@@ -121,5 +122,11 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
         return code + '.astype("float64")' * is_boolean
     if function in ("min", "max"):
         return comparable(table, name, field)
-    picks_category = function in ("first", "last") and is_category(table, name)
-    return table.column(name) + ('.astype("object")' if picks_category else "")
+    if function in ("first", "last") and is_category(table, name):
+        is_text = table.kind(name) == "text"
+        return (
+            f"as_strings({table.column(name)})"
+            if is_text
+            else f'{table.column(name)}.astype("object")'
+        )
+    return dates(table, name, field) if is_average else table.column(name)

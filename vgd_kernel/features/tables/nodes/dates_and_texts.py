@@ -70,7 +70,8 @@ class DatesAndTexts(TableStep):
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.
-    Parts and periods follow the column's own zone. Use the *ISO year* with the week number.
+    Parts and periods are local to the column's zone, and have none themselves. Use the *ISO year*
+    with the week number.
 
     **Input**: a table in `payload`. **Output**: the message with the updated table. Text that
     cannot be parsed as a date becomes a missing value, and a warning gives the row.

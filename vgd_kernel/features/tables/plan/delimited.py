@@ -35,7 +35,7 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
-from vgd_kernel.features.tables.nodes._formats.reader import joined
+from vgd_kernel.features.tables.nodes._formats.reader import joined, warn_of_merged_numbers
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
     MEAN,
     TOTAL,
@@ -124,11 +124,13 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
     if options.keeps_types:
         raise NotScannedError("Its cells are kept as they are.")
     frames, parts, rows = list[pl.LazyFrame](), [], 0
-    checksums: dict[File, int] = {}
+    checksums, checks = dict[File, int](), dict[File, CellChecks]()
     for file in files:
         excerpt = file.at(scratch / "excerpt.csv")
         try:
-            frame, reading, own_rows, checksums[file] = _scan_file(file, excerpt, options, work)
+            frame, reading, own_rows, checksums[file], checks[file] = _scan_file(
+                file, excerpt, options, work
+            )
         except NotScannedError as reason:
             raise NotScannedError(f"In {file.name}, {reason}.") from None
         if frames and frame.collect_schema() != frames[0].collect_schema():
@@ -136,6 +138,7 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
         frames.append(frame)
         parts.append((excerpt, reading))
         rows += own_rows
+    warn_of_merged_numbers(parts, lambda x: (own.spellings(x) for own in checks.values()), options)
     with files[0].path.open("rb") as first:
         lines = first.read(SAMPLE_BYTES).count(b"\n") - _header_lines(parts[0][1])
     first_rows = min(SAMPLE_ROWS, max(0, lines))
@@ -144,7 +147,7 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
 
 def _scan_file(
     file: File, excerpt: Source, options: Options, work: Work
-) -> tuple[pl.LazyFrame, Reading, int, int]:
+) -> tuple[pl.LazyFrame, Reading, int, int, CellChecks]:
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
     reading = read_file(excerpt, options)
@@ -158,25 +161,26 @@ def _scan_file(
         not label or re.match(TOTAL, label) or re.match(MEAN, label)
     ):
         raise NotScannedError("the last row may be a total")
-    checks = CellChecks(reading, options)
+
+    def blocks() -> Iterator[pl.LazyFrame]:
+        for block in _blocks(file.path, len(ends) - len(body)):
+            options.progress(f"checking {file.name}: cells")
+            yield layout.texts(block)
+
+    checks = CellChecks(reading, options, blocks)
     index, checksum = _check_rows(file, ends[: len(ends) - len(body)], layout, checks, options)
     expected = pl.from_pandas(reading.frame)
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
-
-    def blocks() -> Iterator[pl.LazyFrame]:
-        for block in _blocks(file.path, index[0][1]):
-            options.progress(f"checking {file.name}: cells")
-            yield layout.texts(block)
-
     _check_texts(file, checks.doubtful(index[-1][0]), layout, index, options, work)
-    reading.warnings += checks.warnings(blocks)
+    reading.warnings += checks.warnings()
+    reading.styles = checks.styles()
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}
     sample = reading.frame.take(sorted({*range(min(SAMPLE_ROWS, len(expected))), *filled}))
     reading.frame = sample.astype({n: nullable[t] for n, t in dtypes.items() if t in nullable})
-    return layout.scan(file.path), reading, index[-1][0], checksum
+    return layout.scan(file.path), reading, index[-1][0], checksum, checks
 
 
 def _ends(path: Path) -> bytes:

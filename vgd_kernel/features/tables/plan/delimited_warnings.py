@@ -56,8 +56,11 @@ class CellChecks:
         has_exact_digits: Such a pattern tells a trailing zero from other digits.
     """
 
-    def __init__(self, reading: Reading, options: Options) -> None:
-        """Take the reading of the file's ends."""
+    def __init__(
+        self, reading: Reading, options: Options, blocks: Callable[[], Iterator[pl.LazyFrame]]
+    ) -> None:
+        """Take the reading of the file's ends, and a function that yields all blocks again."""
+        self._blocks = blocks
         self.usual: dict[str, str] = {}
         self.has_exact_digits = False
         self._decimal, names = reading.guesses.get("decimal", "."), list(reading.frame.columns)
@@ -123,13 +126,19 @@ class CellChecks:
             if likely_kind(own + +rest) != "text"
         ]
 
-    def warnings(self, blocks: Callable[[], Iterator[pl.LazyFrame]]) -> list[str]:
-        """Return the reader's warnings, given a function that yields all blocks again."""
-        columns = []
-        for name in (name for name in self._floats if name in self._mixed):
-            cells = (each.select(pl.selectors.by_name(name)).collect() for each in blocks())
-            distinct = pl.concat(each[name].unique(maintain_order=True) for each in cells)
-            columns.append(Column(name, _cells(distinct.unique(maintain_order=True))))
+    def styles(self) -> dict[str, set[int | str]]:
+        """Return `Reading.styles`."""
+        return {x: set() if x in self._mixed else {style} for x, style in self._styles.items()}
+
+    def spellings(self, name: str) -> pa.ChunkedArray:
+        """Read the distinct strings of a column again."""
+        cells = (each.select(pl.selectors.by_name(name)).collect() for each in self._blocks())
+        distinct = pl.concat(each[name].unique(maintain_order=True) for each in cells)
+        return _cells(distinct.unique(maintain_order=True))
+
+    def warnings(self) -> list[str]:
+        """Return the reader's warnings."""
+        columns = [Column(x, self.spellings(x)) for x in self._floats if x in self._mixed]
         own, decimal = Reading(guesses={"format": "csv"}), self._decimal
         type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
         return own.warnings + [self._subtotals[x] for x in self._labels if x in self._subtotals][:1]

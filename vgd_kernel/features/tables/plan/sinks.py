@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.nodes._formats.options import Options, TableErro
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
-from vgd_kernel.features.tables.nodes._formats.writing import Style
+from vgd_kernel.features.tables.nodes._formats.writing import Style, schema_drift, unsupported
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.features.tables.plan.work import Work
@@ -46,13 +46,15 @@ def stream(
     Raises:
         TableError: It cannot be written; the file is unchanged.
     """
-    style, total = style.of(name), result.rows()
+    style, total, target = style.of(name), result.rows(), Path(name).expanduser()
+    warnings: list[str] = []
 
     def batches(activity: str) -> Iterator[pd.DataFrame]:
         done = 0
         for batch in result.batches(max(1, BATCH_CELLS // len(result.dtypes))):
             work.progress(f"{activity}: {done / max(1, total):.0%}")
-            done += len(batch)
+            if (done := done + len(batch)) == total and len(batch):
+                warnings[:] = unsupported(batch, style.format)
             yield batch
         work.progress()
 
@@ -60,7 +62,7 @@ def stream(
         options = Options(guard=guard)
         return total, write_partitions(batches("writing"), name, style, publishing, options)
     try:
-        with publishing.replacing(Path(name).expanduser()) as path:
+        with publishing.replacing(target) as path:
             if style.format == "jsonl":
                 with path.open("wb") as file:
                     file.writelines(
@@ -72,7 +74,7 @@ def stream(
     except (OSError, ValueError, pa.ArrowException) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {name}: {reason}.") from error
-    return total, []
+    return total, warnings + schema_drift(target, style, guard)
 
 
 def _deciding_rows(batches: Iterable[pd.DataFrame]) -> pd.DataFrame:

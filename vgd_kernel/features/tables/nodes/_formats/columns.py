@@ -62,6 +62,10 @@ UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
 
 SAME_NUMBER = "which became the same number"
 
+_COMMA = (
+    'was read with a decimal comma, so "10,20" is 10.2. Set "Decimal separator" to confirm this, '
+    "or the column type to text"
+)
 _FAR_YEAR = 2040
 """From this year on, a two-digit year may as well be a birth year a century earlier."""
 
@@ -126,7 +130,13 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             typed[column.name].rule.is_settled = True
         is_guessed = not (options.types.get(column.name) or options.keeps_types)
         if is_guessed and column.texts is not None and column.is_text:
-            typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
+            if not is_declared and (own := typed[column.name]).values.type == pa.float64():
+                texts, mark = pc.utf8_trim_whitespace(column.texts), own.rule.decimal or "."
+                reading.styles[column.name] = (
+                    not own.rule.steps and spelling_styles(texts, mark)
+                ) or set()
+            if not reading.styles.get(column.name):
+                typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
             if is_declared and (change := _change(column, typed[column.name])):
                 changed.setdefault(change, []).append(column.name)
                 if column.values is None and typed[column.name].rule.kind != "text":
@@ -137,6 +147,13 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 f"Column {quoted(column.name)} was read as numbers, but these may be Excel serial "
                 "dates. Set its type to date or number."
             )
+        rule, is_listed = typed[column.name].rule, reading.guesses.get("separator") == ","
+        if (
+            is_guessed
+            and is_listed
+            and (rule.kind, rule.decimal, options.decimal) == ("number", ",", "")
+        ):
+            rule.caveat = rule.caveat or _COMMA
         _report(column.name, typed[column.name], reading)
     reading.notes += [
         f"The text in {listed(names, _LOGGED_COLUMNS)} was {change}. To keep it as it is, turn on "
@@ -160,11 +177,13 @@ def _change(column: Column, typed: TypedColumn) -> str:
     return "" if typed.rule.kind == "native" else f"read as {typed.rule.kind}s"
 
 
-def merge_remark(name: str, spellings: list[Any], options: Options) -> str:
-    """Return why declared text must stay text when several files are taken together, if it must."""
+def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declared: bool) -> str:
+    """Return what to say if different strings of several files become equal values."""
     column = Column(name, pa.chunked_array(spellings))
     typed = replace(type_column(column, options), remark="")
-    return _unmerged(column, typed, is_declared=True).remark
+    typed.rule.caveat = ""
+    typed = _unmerged(column, typed, is_declared=is_declared)
+    return typed.remark or typed.rule.caveat
 
 
 def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
@@ -175,8 +194,6 @@ def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> Typed
     ):
         return typed
     texts = pc.utf8_trim_whitespace(_all_texts(column))
-    if not (is_declared or typed.rule.steps) and spelling_styles(texts, typed.rule.decimal or "."):
-        return typed
     cells = pa.table({"value": typed.values, "text": texts}).drop_null()
     cells = cells.group_by(["value", "text"], use_threads=False).aggregate([])
     # in a CSV file, 1,000 and 1000 are the same number in two notations

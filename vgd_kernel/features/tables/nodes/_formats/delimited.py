@@ -284,12 +284,14 @@ def _parse(
         ignore_empty_lines=False,  # so that rows keep their numbers
     )
     try:
-        columns = _columns(file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal)
+        columns = _columns(
+            file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal, reading
+        )
     except pa.ArrowInvalid as error:
         if "conversion error to" not in str(error) or "UTF8" in str(error):
             raise
         # a cell that the sample did not show
-        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal)
+        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal, reading)
     reading.rules |= rules
     return columns
 
@@ -305,7 +307,12 @@ def _chunk_ranges(file: Any, start: int, end: int) -> Iterator[tuple[int, int]]:
 
 
 def _columns(
-    file: Any, spans: list[tuple[int, int]], types: dict[str, Any], parsing: Any, decimal: str
+    file: Any,
+    spans: list[tuple[int, int]],
+    types: dict[str, Any],
+    parsing: Any,
+    decimal: str,
+    reading: Reading,
 ) -> list[Any]:
     """Read the columns in given types; numbers are read as strings to detect leading zeros.
 
@@ -339,7 +346,8 @@ def _columns(
 
     with ThreadPoolExecutor(min(pa.cpu_count(), _MAX_THREADS)) as threads:
         pieces = list(threads.map(read, spans))  # an error cancels those that wait
-    if any(seen and not set.intersection(*seen) for seen in styles.values()):
+    reading.styles = {name: set.intersection(*seen) for name, seen in styles.items() if seen}
+    if not all(reading.styles.values()):
         raise pa.ArrowInvalid(
             "conversion error to numbers, of which two may be spelled differently"
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 import math
 import re
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from itertools import islice
 from typing import Any
@@ -157,19 +157,24 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
     from pyarrow import feather, parquet
 
     try:
+        unit = int96_unit(source) if format == "parquet" else "ns"
         if format == "feather":
-            frame: pd.DataFrame = from_arrow(feather.read_table(source.path))
+            table = feather.read_table(source.path)
         elif options.most_rows and parquet.read_metadata(source.path).num_rows > options.most_rows:
-            unit = int96_unit(source)
             with parquet.ParquetFile(source.path, coerce_int96_timestamp_unit=unit) as file:
-                frame = from_arrow(next(file.iter_batches(options.most_rows)))
+                table = next(file.iter_batches(options.most_rows))
             reading.is_cut = True
         else:
-            frame = from_arrow(_read_parquet(source))
+            table = _read_parquet(source, unit)
+            reading.warnings += _cut_times(table, source) if unit == "us" else ()
+        frame: pd.DataFrame = from_arrow(table)
     except MemoryError:
         raise  # Arrow's is also an ArrowException, but the file is not to blame
     except (pa.ArrowException, OSError, ValueError, TypeError, KeyError) as error:
         raise TableError(f"it is not a complete {format.title()} file ({error}).") from None
+    keys = [key.decode(errors="replace") for key in table.schema.metadata or () if key != b"pandas"]
+    if names := [each.name for each in table.schema if each.metadata or not each.nullable] + keys:
+        reading.notes.append(f"NOT NULL constraints and metadata are not kept: {listed(names)}.")
     if any(name is not None for name in frame.index.names):
         reading.arguments["has_index"] = True
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
@@ -205,11 +210,20 @@ def int96_unit(source: Source) -> str:
     return "ns"
 
 
-def _read_parquet(source: Source) -> Any:
+def _cut_times(table: Any, source: Source) -> Iterator[str]:
+    """Yield a warning for each INT96 column that had nanoseconds; both sides wrap around alike."""
+    fine = _read_parquet(source, "ns")
+    for name, own, other in zip(table.column_names, table.columns, fine.columns, strict=True):
+        is_cut = own.type != other.type and pa.types.is_timestamp(own.type)
+        if is_cut and pc.multiply(own.cast("int64"), 1000) != other.cast("int64"):
+            yield f"Column {quoted(name)} lost its nanoseconds, to hold years beyond 1677 to 2262."
+
+
+def _read_parquet(source: Source, unit: str) -> Any:
     """Return an Arrow table; for a small file, a dataset and threads cost more than reading."""
     from pyarrow import parquet
 
-    path, unit = source.path, int96_unit(source)
+    path = source.path
     if path.stat().st_size < _SMALL_BYTES:
         with parquet.ParquetFile(path, pre_buffer=False, coerce_int96_timestamp_unit=unit) as file:
             table = file.read(use_threads=False)

@@ -75,7 +75,7 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
         values = texts.cast(pa.float64())
     except pa.ArrowInvalid:
         return None
-    return None if _has_prefix(texts, r"^0\d") or _rounded_cell(texts, values) else values
+    return None if _has_prefix(texts, r"^0\d") or rounded_cell(texts, values) else values
 
 
 def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
@@ -112,12 +112,12 @@ def _has_prefix(texts: Any, pattern: str) -> bool:
     return False
 
 
-def _rounded_cell(texts: Any, values: Any) -> str:
+def rounded_cell(texts: Any, values: Any) -> str:
     """Return a cell that has more digits than its float holds; empty if there is none."""
     suspects = []
     if count(is_large := pc.greater_equal(pc.abs(values), _LARGE)):
         large = texts.filter(is_large)
-        suspects.append(large.filter(matches(large, r"(?:\d\.?){16}")))
+        suspects.append(large.filter(matches(large, r"(?:\d\.?){16}|[eE]\+?\d{3}")))
     if count(is_long := pc.greater(pc.binary_length(texts), 19)):
         long = texts.filter(is_long)
         suspects.append(long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}")))
@@ -187,11 +187,15 @@ def read_numbers(
             if not is_forced:
                 raise NotNumbersError("") from None  # an identifier: a float would lose digits
     values = texts.cast(pa.float64())
-    if not is_forced and (rounded := _rounded_cell(texts, values)):
-        reason = f"{quoted(rounded)} has more digits than a number can hold. {_SET_TYPE}"
-        if abs(float(rounded)) >= _LARGE:
-            raise NotNumbersError(reason)
-        rule.caveat = f"was rounded to about 16 digits: {reason}"
+    if rounded := rounded_cell(texts, values):
+        reason = f"{quoted(rounded)} has more digits than a number can hold"
+        if (is_large := abs(float(rounded)) >= _LARGE) and not is_forced:
+            raise NotNumbersError(f"{reason}. {_SET_TYPE}")
+        if is_large or not is_forced:
+            advice = "To keep them, set the column type to text or decimal"
+            rule.caveat = (
+                f"was rounded to about 16 digits: {reason}. {advice if is_forced else _SET_TYPE}"
+            )
     if rule.is_percent:  # dividing would make 0.12300000000000001 of 12.3%
         shifted = shift(texts).cast(pa.float64())
         values = pc.if_else(matches(texts, "[eE]"), pc.divide(values, 100.0), shifted)

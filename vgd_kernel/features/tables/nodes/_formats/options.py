@@ -143,6 +143,7 @@ class Reading:
         warnings: Sentences about invalid or ambiguous data.
         rules: Parsing rules by column.
         spellings: By column, the distinct strings of declared text that was converted.
+        styles: By column of a CSV file, the `spelling_styles` of guessed floats.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
@@ -158,6 +159,7 @@ class Reading:
     warnings: list[str] = field(default_factory=list)
     rules: dict[str, Rule] = field(default_factory=dict)
     spellings: dict[str, Any] = field(default_factory=dict)
+    styles: dict[str, set[int | str]] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""

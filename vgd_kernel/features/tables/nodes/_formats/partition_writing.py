@@ -66,7 +66,7 @@ def write_partitions(
                 )
                 options.guard.check_path(target, write=True)
                 target.parent.mkdir(parents=True, exist_ok=True)
-                targets[target] = Path(drafts, f"{len(targets)}{suffix}")
+                targets[target] = Path(drafts, f".{len(targets)}{suffix}")
                 warnings += write(rows, str(targets[target]), own, publishing, options)
                 if model:
                     warnings += _conform(targets[target], model)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from pathlib import Path
@@ -12,8 +12,9 @@ from typing import Any
 import pandas as pd
 import pyarrow as pa
 
-from vgd_kernel.features.tables.nodes._formats.cells import unique_names
-from vgd_kernel.features.tables.nodes._formats.columns import merge_remark
+from vgd_kernel.features.tables.nodes._columns import type_warnings
+from vgd_kernel.features.tables.nodes._formats.cells import TEXT, unique_names
+from vgd_kernel.features.tables.nodes._formats.columns import SAME_NUMBER, merge_remark
 from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
 from vgd_kernel.features.tables.nodes._formats.options import (
@@ -127,10 +128,11 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
     for _, part in parts:
         for name, texts in part.spellings.items():
             spellings.setdefault(_folded(name), []).append(texts)
+    guessing = replace(options, types={}, **settled)
     conflicts = {
         name: remark
         for name, own in spellings.items()
-        if own[1:] and (remark := merge_remark(name, own, replace(options, types={}, **settled)))
+        if own[1:] and (remark := merge_remark(name, own, guessing, is_declared=True))
     }
     mixed = {name: files for name, files in kinds.items() if len(files) > 1}
     for name, files in (_mixed_units(parts, options) | mixed).items():
@@ -142,7 +144,29 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
     for name, reason in conflicts.items():
         parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: {reason}.")
+
+    def texts(name: str) -> Iterator[Any]:
+        for source in (source for source, part in parts if name in part.styles):
+            cells = _read(source, replace(options, types={name: "text"})).frame[name]
+            yield pa.array(cells.drop_duplicates(), TEXT)
+
+    warn_of_merged_numbers(parts, texts, guessing)
     return parts
+
+
+def warn_of_merged_numbers(
+    parts: list[Part], texts: Callable[[str], Iterable[Any]], options: Options
+) -> None:
+    """Warn if CSV files spell one number differently; `texts` reads a column's strings again."""
+    for name in dict.fromkeys(name for _, part in parts for name in part.styles):
+        styles = [part.styles[name] for _, part in parts if name in part.styles]
+        warnings = (x for _, part in parts for x in part.warnings if quoted(name) in x)
+        if styles[1:] and not set.intersection(*styles) and SAME_NUMBER not in "".join(warnings):
+            chunks = [x for each in texts(name) for x in pa.chunked_array(each).chunks]
+            if remark := merge_remark(name, chunks, options, is_declared=False):
+                parts[0][1].warnings.append(
+                    f"With the other files, column {quoted(name)} {remark}."
+                )
 
 
 def _places(files: dict[str, str]) -> str:
@@ -220,6 +244,9 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += _mixed_notations(parts)
+    for name in combined.frame.columns[combined.frame.dtypes == "object"] if frames[1:] else ():
+        columns = [frame[name] for frame in frames if name in frame]
+        combined.warnings += type_warnings(name, columns, combined.frame[name].dtype)
     for remarks in (combined.notes, combined.warnings):
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]

@@ -14,7 +14,13 @@ from typing import Any
 
 import pyarrow as pa
 
-from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of, unique_names
+from vgd_kernel.features.tables.nodes._formats.cells import (
+    TEXT,
+    Cells,
+    column_of,
+    text_of,
+    unique_names,
+)
 from vgd_kernel.features.tables.nodes._formats.delimited import MAX_COLUMNS
 from vgd_kernel.features.tables.nodes._formats.encodings import (
     decoded,
@@ -23,6 +29,7 @@ from vgd_kernel.features.tables.nodes._formats.encodings import (
 )
 from vgd_kernel.features.tables.nodes._formats.grid import cells_of
 from vgd_kernel.features.tables.nodes._formats.layout import find_header
+from vgd_kernel.features.tables.nodes._formats.numbers import rounded_cell
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -59,13 +66,26 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
     reading.guesses["encoding"] = reading.arguments["encoding"] = encoding
     text = decoded(data, encoding)
     report_encoding(data, encoding, options, reading)
-    cells = _parse(text, None, options, reading)
+    long: list[str] = []
+
+    def real(digits: str) -> float:
+        if len(digits) > 16:
+            long.append(digits)
+        return float(digits)
+
+    cells = _parse(text, real, options, reading)
     names = {name for name, kind in options.types.items() if kind == "text" or digits_of(kind)}
-    if names := names & {column.name for column in cells.columns if column.values is not None}:
+    is_rounded = rounded_cell(texts := pa.array(long, TEXT), texts.cast(pa.float64()))
+    if is_rounded or (names and long):
         exact = _parse(text, _float_or_digits, options, Reading(guesses=dict(reading.guesses)))
-        if exact.rows == cells.rows:
-            pairs = zip(cells.columns, exact.columns, strict=True)
-            cells.columns = [new if old.name in names else old for old, new in pairs]
+        for at, new in enumerate(exact.columns if exact.rows == cells.rows else ()):
+            if new.name in names:
+                cells.columns[at] = new
+            elif is_rounded and new != cells.columns[at]:
+                reading.warnings.append(
+                    f"Column {quoted(new.name)} was rounded to about 16 digits. To keep all of "
+                    "them, set the column type to text or decimal."
+                )
     return cells
 
 
@@ -97,12 +117,12 @@ def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
 
 
 def _lines(text: str, real: Any, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
-    broken: list[int] = []
+    broken, decode = list[int](), json.JSONDecoder(parse_float=real).decode
     first: dict[int, list[str]] = {}
     for number, line in enumerate(text.split("\n" if "\n" in text else "\r"), 1):
         if line.strip():
             try:
-                row = json.loads(line, parse_float=real)
+                row = decode(line)
             except json.JSONDecodeError:
                 row = None
             if isinstance(row, dict):
@@ -183,6 +203,8 @@ def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int], options: Opt
         for row in rows
     ]
     keys = list(dict.fromkeys(key for row in flat for key in row))
+    objects = {key[:at] for key in keys for at, mark in enumerate(key) if mark == "."}
+    keys = [x for x in keys if x not in objects or any(row.get(x) is not None for row in flat)]
     if not 0 < len(keys) <= MAX_COLUMNS:
         raise TableError(f"its rows have {len(keys):,} keys; expected 1 to {MAX_COLUMNS:,}.")
     columns = [

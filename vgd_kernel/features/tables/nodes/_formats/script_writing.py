@@ -50,7 +50,8 @@ def duration_text(duration: datetime.timedelta) -> str:
     """Return a duration as spreadsheets read it: 30:00:00."""
     seconds, rest = divmod(abs(duration) // datetime.timedelta(microseconds=1), 10**6)
     clock = f"{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}"
-    return "-" * (duration.days < 0) + clock + f".{rest:06}".rstrip("0").rstrip(".")
+    fraction = f".{rest:06}{getattr(abs(duration), 'nanoseconds', 0):03}"
+    return "-" * (duration.days < 0) + clock + fraction.rstrip("0").rstrip(".")
 
 
 def cells_of(column: pd.Series) -> list[Any]:

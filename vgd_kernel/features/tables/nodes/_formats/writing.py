@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import glob
+import re
 import shutil
 import sqlite3
 import tempfile
@@ -61,6 +63,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
+from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 
@@ -134,7 +137,7 @@ def write(
             f"The table has two columns named {quoted(duplicate)}. Rename one of them."
         )
     _refuse_mixed(frame, style, shown)
-    lost += _unsupported(frame, style.format)
+    lost += unsupported(frame, style.format)
     try:
         with ExitStack() as locks:
             if is_update:
@@ -149,7 +152,8 @@ def write(
             if style.format == "sqlite" and target.exists():
                 return lost + store(target, target)  # one transaction; other tables stay
             with publishing.replacing(target) as path:
-                return lost + store(target, path)
+                lost += store(target, path)
+            return lost + schema_drift(target, style, options.guard)
     except UnicodeEncodeError as error:
         raise TableError(
             f"Could not write {shown}: {configured.encoding or 'its encoding'} cannot encode "
@@ -169,7 +173,7 @@ def write(
         raise TableError(f"Could not write {shown}: {reason}.") from error
 
 
-def _unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
+def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     """Yield a warning for each column whose type the format does not have."""
     if format in ("csv", "excel") and len(frame) and frame.tail(1).isna().all(axis=None):
         yield f"The last row is empty in {listed([*frame])}, so it will not be read back."
@@ -188,6 +192,30 @@ def _unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
             )
+
+
+def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
+    """Warn if a new Parquet file has other types than the one before it, such as yesterday's.
+
+    That is the preceding name that differs only in its digits, if the file has the same columns.
+    """
+    from pyarrow import parquet
+
+    parts = re.split(r"\d+", target.name)
+    if style.format != "parquet" or not parts[1:] or target.name.startswith("."):
+        return []
+    series = target.parent.glob("*".join(map(glob.escape, parts)))
+    earlier = (x for x in series if x.name < target.name and re.split(r"\d+", x.name) == parts)
+    with suppress(OSError, pa.ArrowInvalid):
+        if (before := max(earlier, default=None)) and guard.allows_path(before):
+            old, new = (parquet.read_schema(path) for path in (before, target))
+            return [
+                f"Column {quoted(a.name)} is {b.type}, but {a.type} in {before.name}, so other "
+                'programs may misread the files together. Set its type in "read table".'
+                for a, b in (zip(old, new, strict=True) if old.names == new.names else ())
+                if str(a.type).replace("large_", "") != str(b.type).replace("large_", "")
+            ]
+    return []
 
 
 def _has_microseconds(column: pd.Series[Any]) -> bool:

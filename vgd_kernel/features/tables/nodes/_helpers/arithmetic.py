@@ -114,6 +114,17 @@ def float_divmod(left: Any, sign: str, right: Any) -> Any:
     return pd.Series(clean, cells.index, cells.dtype) if np.ndim(result) else clean[0]
 
 
+def decimal_remainder(left: Any, right: Any) -> Any:
+    """Return % of decimals as floats; those that are too long for floats are divided exactly."""
+    first, second = decimal_floats(left), decimal_floats(right)
+    result = float_divmod(first, "%", second)
+    is_long = ((first.abs() >= 1e10) & result.notna()).to_numpy()
+    with decimal.localcontext(prec=100):
+        pairs = zip(decimal_objects(left[is_long]), decimal_objects(right[is_long]), strict=True)
+        result[is_long] = np.array([(a % b + b) % b for a, b in pairs], "float64")
+    return result
+
+
 def integer_divisor(values: Any, has_gaps: bool = False) -> Any:
     """Return integers as floats if one is 0, or with gaps for 0; pandas' nullable 1 // 0 is 0."""
     if not has_gaps and pd.Series(values == 0).any():
@@ -264,6 +275,7 @@ __all__ = (
     "decimal_extreme",
     "decimal_math",
     "decimal_objects",
+    "decimal_remainder",
     "expect_negatable",
     "float_divmod",
     "float_math",

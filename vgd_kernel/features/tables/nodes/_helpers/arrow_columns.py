@@ -103,7 +103,10 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
             if (labels := field.type.value_type) == pa.null():
                 cells = pa.nulls(len(table), pa.dictionary(codes, pa.string()))
             else:
+                labels = pa.string() if own and labels == pa.large_string() else labels
                 cells = table[at].cast(pa.dictionary(codes, labels, field.type.ordered))
+        elif "not null" in str(field.type) and table[at].null_count:  # whose fields are null too
+            cells = pa.array(table[at].to_pylist(), field.type)
         elif (is_stored := stored_nans(column)) is not None:
             cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
         elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:
@@ -119,6 +122,11 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
 
 def object_cells(array: Any) -> Any:
     """Return an Arrow array as Python objects; nested integers stay exact beside nulls."""
+    if (
+        str(array.type) == "time64[ns]"
+        and (array.cast("int64").fill_null(0).to_numpy() % 1000).any()
+    ):
+        array = array.cast("string")  # Python's times have no nanoseconds
     if not re.search(r"<.*tz=|(struct|map)<.*\[ns", str(array.type)):
         return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
 
@@ -169,7 +177,10 @@ def as_declared(frame: Any, *sources: Any) -> Any:
             continue
         cells = frame[field.name].to_numpy(na_value=None)
         try:
-            array = pa.array(cells, field.type)
+            if str(field.type) == "time64[ns]" and pd.api.types.infer_dtype(cells) == "string":
+                array = pa.array(pd.to_timedelta(cells).as_unit("ns")).view(field.type)
+            else:
+                array = pa.array(cells, field.type)
         except (pa.ArrowException, TypeError, ValueError, OverflowError):
             continue
         before, after = cells.tolist(), object_cells(array).tolist()

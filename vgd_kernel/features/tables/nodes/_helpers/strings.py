@@ -58,18 +58,11 @@ def for_json(cell: Any) -> Any:
     return json.loads(pd.Series([cell]).to_json(orient="records", date_format="iso"))[0]
 
 
-def has_array(cell: Any) -> bool:
-    """Return whether a cell is or contains a NumPy array, whose text leaves out data."""
-    if isinstance(cell, list | dict):
-        return any(map(has_array, cell.values() if isinstance(cell, dict) else cell))
-    return isinstance(cell, np.ndarray)
-
-
 def spell_cell(cell: Any) -> Any:
-    """Return arrays as JSON, a decimal without an exponent, and other cells as they are."""
+    """Return nested cells as JSON, a decimal without an exponent, and other cells as they are."""
     if isinstance(cell, Decimal) and abs(cell.adjusted()) < 100:
         return f"{cell:f}"
-    if has_array(cell):
+    if isinstance(cell, list | dict | np.ndarray):
         return json.dumps(for_json(cell), ensure_ascii=False)
     return cell
 

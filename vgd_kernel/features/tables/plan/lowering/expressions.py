@@ -148,8 +148,8 @@ class Translator:
             case ast.Call(ast.Name("make_dates"), parts):
                 dates = self._in_batches(node, value)
                 has_parts = pl.all_horizontal(self.term(x).exact.is_not_null() for x in parts)
-                is_wrong = has_parts & dates.exact.is_null()
-                self.checks.append(refuse_if(is_wrong.sum(), "Some dates are impossible."))
+                is_wrong = has_parts & (dates.exact.is_null() | (self.term(parts[0]).exact < 100))
+                self.checks.append(refuse_if(is_wrong.sum(), "Some dates are doubtful."))
                 return dates
             case ast.Call(ast.Name("iso_dates"), [column]):  # `_parsed` refuses other notations
                 return self.term(column)
