@@ -302,7 +302,7 @@ def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
     [
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], "would be the same number"),
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], None),
-        ("csv", ["n,v\n1,1.200", 'n,v\n1,"2,5"'], [1.2, 2.5], "a decimal comma in 1.csv"),
+        ("csv", ["n,v\n1,1.200", "n;v\n1;2,5"], [1.2, 2.5], "a decimal comma in 1.csv"),
     ],
 )
 def test_the_files_of_a_folder_are_checked_together(suffix, texts, values, warning):
@@ -381,7 +381,7 @@ def test_json_numbers_keep_their_digits_as_decimals_and_text(text):
         "t": [long, "1.5"],
         "f": [float(long), 1.5],
     }
-    assert not reading.warnings
+    assert ['"f" was rounded' in warning for warning in reading.warnings] == [True]
 
 
 @pytest.mark.parametrize("keys", [("y",), ("m", "y")])

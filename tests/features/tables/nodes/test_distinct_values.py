@@ -125,7 +125,7 @@ def test_filling_warns_if_it_rounds_filled_cells(action):
 
 
 def test_excel_warns_of_rounded_decimals():
-    (warning,) = writing._unsupported(TABLE[["w", "price", "small"]], "excel")
+    (warning,) = writing.unsupported(TABLE[["w", "price", "small"]], "excel")
     assert 'Column "w" was rounded' in warning
 
 

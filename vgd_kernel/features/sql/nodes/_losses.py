@@ -41,6 +41,8 @@ _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
     'too, or convert the times to UTC with "dates and text"'
 )
+_DROPS_NS = "drops nanoseconds. Round the times first, or store them as text"
+_NS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
@@ -66,6 +68,9 @@ def losses(
             effect = (
                 _KEEPS_TIME if any(re.search(r"[T ][0:.]*[1-9]", str(x)) for x in cells) else ""
             )
+        elif database.dialect == "sqlite" and re.match("TIME|INTERVAL", type):
+            is_fine = "[ns" in str(getattr(columns.get(name), "dtype", ""))
+            effect = _DROPS_NS if is_fine and any(_NS.search(str(x)) for x in cells) else ""
         elif NUMERIC.match(type) or (database.dialect != "sqlite" and _OTHERS.match(type)):
             acts_as = type
             if database.dialect == "sqlite":  # it has neither scales nor small floats
@@ -139,10 +144,8 @@ def _effect(cell: str, type: str, database: Database) -> str:
     for types, cells, effect in _REPLACED:
         if re.search(types, type) and re.match(cells, cell):
             return effect
-    if re.search(r":\d\d\.\d{6}0*[1-9]", cell) and re.match(
-        r"DATETIME|INTERVAL|TIME(?!\w*_NS)", type
-    ):
-        return "drops nanoseconds. Round the times first, or store them as text"
+    if _NS.search(cell) and re.match(r"DATETIME|INTERVAL|TIME(?!\w*_NS)", type):
+        return _DROPS_NS
     if type.startswith(("DATE", "TIME")):
         if database.dialect == "postgresql" and re.match(r"-?[1-9]\d* day", cell):
             return "wraps durations at 24 hours. Store them as INTERVAL"

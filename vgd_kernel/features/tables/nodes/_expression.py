@@ -331,13 +331,13 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if right.constant is None and sign in ("==", "!="):
         empty = is_empty(scope, [left])
         return empty if sign == "==" else operate(scope, "not", [empty])
+    if left.kind == right.kind == "boolean" and not right.is_single:
+        left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if left.kind == "boolean" and left.column is not None and right.kind in ("boolean", "text"):
         right = scope.to("boolean", right)  # a missing boolean is neither true nor false
         if sign in ("==", "!=") and right.is_single:
             among = Value(f"{left.code}.isin([{right.code}])", "boolean")
             return among if sign == "==" else operate(scope, "not", [among])
-    if left.kind == right.kind == "boolean" and not right.is_single:
-        left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if _needs_all_digits(scope, left, right):
         if sign in ("==", "!="):
             _warn_of_codes(scope, left, right)

@@ -123,7 +123,7 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
     if function in ("min", "max"):
         return comparable(table, name, field)
     if function in ("first", "last") and is_category(table, name):
-        is_text = table.kind(name) == "text"
+        is_text = table.kind(name) in ("text", "unknown")
         return (
             f"as_strings({table.column(name)})"
             if is_text

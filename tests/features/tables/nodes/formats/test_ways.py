@@ -126,9 +126,8 @@ WRITTEN = ("csv", "tsv", "csv.gz", "xlsx", "parquet", "feather", "json", "jsonl"
 
 def same(path: Path, name: str, options: Options = Options()) -> None:  # noqa: B008
     reading = read_table(str(path), options)
-    assert ["Skipped as empty" in text for text in reading.warnings] == [True] * (
-        name == "empty rows"
-    )
+    doubts = {"empty rows": "Skipped as empty", "decimal commas among commas": "a decimal comma"}
+    assert [doubts.get(name, "none") in x for x in reading.warnings] == [True] * (name in doubts)
     assert_frame_equal(reading.frame, TABLE)
     if name in WITHOUT_CODE:
         with pytest.raises(TableError):
@@ -262,7 +261,7 @@ def test_the_cells_of_a_table_can_be_changed(cell: str) -> None:
 @pytest.mark.parametrize(
     ("cells", "values", "warnings"),
     [
-        (("9007199254740993", "1.5"), [9007199254740993, 1.5], 0),
+        (("9007199254740993", "1.5"), [9007199254740993, 1.5], 1),
         (("$5.00", "€5.00"), ["$5.00", "€5.00"], 1),
         (TIMES := ["2024-03-30T00:30+01:00", "2024-04-01T00:30"], TIMES, 1),
         (("5%", "5"), ["5%", "5"], 1),

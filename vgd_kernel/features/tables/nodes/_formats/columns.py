@@ -147,12 +147,9 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 f"Column {quoted(column.name)} was read as numbers, but these may be Excel serial "
                 "dates. Set its type to date or number."
             )
-        rule, is_listed = typed[column.name].rule, reading.guesses.get("separator") == ","
-        if (
-            is_guessed
-            and is_listed
-            and (rule.kind, rule.decimal, options.decimal) == ("number", ",", "")
-        ):
+        rule = typed[column.name].rule
+        may_be_list = rule.decimal == reading.guesses.get("separator") and rule.kind == "number"
+        if may_be_list and is_guessed and not (options.decimal or rule.thousands or rule.unit):
             rule.caveat = rule.caveat or _COMMA
         _report(column.name, typed[column.name], reading)
     reading.notes += [

@@ -145,12 +145,12 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
     for name, reason in conflicts.items():
         parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: {reason}.")
 
-    def texts(name: str) -> Iterator[Any]:
+    def reread(name: str) -> Iterator[Any]:
         for source in (source for source, part in parts if name in part.styles):
             cells = _read(source, replace(options, types={name: "text"})).frame[name]
             yield pa.array(cells.drop_duplicates(), TEXT)
 
-    warn_of_merged_numbers(parts, texts, guessing)
+    warn_of_merged_numbers(parts, reread, guessing)
     return parts
 
 

@@ -126,7 +126,7 @@ def object_cells(array: Any) -> Any:
         str(array.type) == "time64[ns]"
         and (array.cast("int64").fill_null(0).to_numpy() % 1000).any()
     ):
-        array = array.cast("string")  # Python's times have no nanoseconds
+        return np.array(array.cast("string"), object)  # Python's times have no nanoseconds
     if not re.search(r"<.*tz=|(struct|map)<.*\[ns", str(array.type)):
         return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
 

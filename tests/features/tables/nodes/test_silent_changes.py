@@ -1,0 +1,190 @@
+"""Readers, steps and writers keep each value and type, or say what they change."""
+
+import datetime
+import json
+import math
+from decimal import Decimal
+from pathlib import Path
+
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+from typed_tables import COLUMNS, comparable
+
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_declared,
+    as_objects,
+    from_arrow,
+    to_arrow,
+)
+from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model import installed
+
+pytestmark = pytest.mark.integration
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def read(*texts, suffix="csv", **options):
+    for at, text in enumerate(texts):
+        Path(f"{at}.{suffix}").write_text(text)
+    return read_table(f"*.{suffix}", Options(**options))
+
+
+def stored(table, name):
+    return write(from_arrow(pa.table(table)), name, Style(), LocalPublishing(), Options())
+
+
+def applied(type, *tables, **fields):
+    step = installed().get(type)(**fields)
+    frame, warnings = step.apply(*(from_arrow(pa.table(each)) for each in tables))
+    return to_arrow(frame), warnings
+
+
+def calculated(expression, **columns):
+    table, warnings = applied("add column", columns, mode="expression", expression=expression)
+    return table["result"], warnings
+
+
+@pytest.mark.parametrize("rows", [1, 30_000])
+def test_numbers_that_merge_across_csv_files_get_a_warning(rows):
+    files = ("c,v\n" + f"{cell},1\n" * rows for cell in ("3.10", "3.1"))
+    (warning,) = read(*files).warnings
+    assert 'column "c" has "3.1" and "3.10"' in warning
+    assert not read("c,v\n3.10,1\n", "c,v\n3.2,1\n").warnings
+
+
+def test_a_decimal_comma_in_a_comma_separated_file_needs_confirming():
+    text = 'id,t\n1,"10,20"\n2,"30,40"\n'
+    assert '"t" was read with a decimal comma' in read(text).warnings[0]
+    assert not read(text, decimal=",").warnings
+
+
+def test_rounded_digits_get_a_warning():
+    rows = '{"p": 1234567890123456.78, "q": 0.30000000000000004, "l": [0.1234567890123456789]}'
+    assert [text.split()[2] for text in read(rows, suffix="jsonl").warnings] == ['"p"', '"l"']
+    (warning,) = read("a,b\n18446744073709551615,1\n", types={"a": "number"}).warnings
+    assert '"a" was rounded' in warning
+
+
+def test_a_null_object_adds_no_column():
+    rows = '{"id": 1, "o": {"a": 1}, "z": null}\n{"id": 2, "o": null}'
+    assert list(read(rows, suffix="jsonl").frame) == ["id", "z", "o.a"]
+
+
+def test_constraints_and_metadata_are_named_as_not_kept():
+    fields = [pa.field("a", pa.int32(), nullable=False), pa.field("b", pa.int32())]
+    parquet.write_table(pa.table([[1], [2]], pa.schema(fields, {"geo": "{}"})), "in.parquet")
+    (note,) = read_table("in.parquet", Options()).notes
+    assert note.endswith('not kept: "a", "geo".')
+
+
+def test_int96_times_that_lose_nanoseconds_get_a_warning():
+    far = [datetime.datetime.fromisoformat("9999-12-31")]
+    table = pa.table({"far": far, "fine": pa.array([1001], pa.timestamp("ns"))})
+    parquet.write_table(table, "in.parquet", use_deprecated_int96_timestamps=True)
+    (warning,) = read_table("in.parquet", Options()).warnings
+    assert '"fine" lost its nanoseconds' in warning
+
+
+def test_a_daily_file_with_other_types_gets_a_warning():
+    assert not stored({"kg": [1], "n": [1]}, "day-01.parquet")
+    assert not stored({"kg": [1.5], "n": [1]}, "other-02.parquet")
+    (warning,) = stored({"kg": [1.5], "n": [1]}, "day-02.parquet")
+    assert '"kg" is double, but int64 in day-01.parquet' in warning
+    assert not stored({"kg": [2.5], "n": [1]}, "day-03.parquet")
+
+
+def test_nested_cells_are_json_and_times_keep_nanoseconds():
+    table = {
+        "s": [{"a": Decimal("1.50"), "d": datetime.date(2024, 1, 1)}],
+        "t": pa.array([1], pa.time64("ns")),
+        "d": pa.array([-1001], pa.duration("ns")),
+    }
+    stored(table, "out.csv")
+    struct, *times = read_table("out.csv", Options(keeps_types=True)).frame.iloc[0]
+    assert json.loads(struct) == {"a": "1.50", "d": "2024-01-01"}
+    assert times == ["00:00:00.000000001", "-00:00:00.000001001"]
+    frame = from_arrow(pa.table({"t": pa.array([1, None], pa.time64("ns"))}))
+    assert to_arrow(as_declared(as_objects(frame))) == to_arrow(frame)
+
+
+def test_the_rows_of_a_map_with_empty_cells_can_be_written():
+    maps = pa.array([[("a", 1)], None, []], pa.map_(pa.string(), pa.int32()))
+    table, _ = applied("dates and texts", {"m": maps}, column="m", action="rows")
+    parquet.write_table(table, "out.parquet")
+    assert parquet.read_table("out.parquet")["m"].to_pylist() == [
+        {"key": "a", "value": 1},
+        None,
+        None,
+    ]
+
+
+LONG = pa.array([Decimal(10**19 + 1), Decimal(10**19), Decimal(-3), None], pa.decimal128(20))
+SECONDS = pa.array([1, 2], pa.duration("s"))
+MS = datetime.timedelta(milliseconds=1)
+
+
+@pytest.mark.parametrize(
+    ("expression", "cells", "expected"),
+    [
+        ("sqrt(x)", pa.array([127], pa.int8()), [math.sqrt(127)]),
+        ("exp(x)", pa.array([100], pa.int16()), [math.exp(100)]),
+        ("x % 7", LONG, [4, 3, 4, None]),
+        ("rank(x)", LONG, [1, 2, 3, None]),
+        ("x / 2", SECONDS, [500 * MS, 1000 * MS]),
+        ("mean(x)", SECONDS, [1500 * MS] * 2),
+        ("x in (0.1, 7)", pa.array([0.1, 0.2], pa.float32()), [True, False]),
+        ("x = previous(x)", [None, False, False], [False, False, True]),
+    ],
+)
+def test_formulas_on_narrow_and_wide_types(expression, cells, expected):
+    result, warnings = calculated(expression, x=cells)
+    assert (result.to_pylist(), warnings) == (expected, [])
+
+
+def test_doubtful_results_get_a_warning():
+    assert "adds no century" in calculated("date(y, 3, 1)", y=[24, 2024])[1][0]
+    assert "ordered as text" in applied("sort rows", {"l": [[9], [10]]}, by=[{"column": "l"}])[1][0]
+
+
+@pytest.mark.parametrize(("function", "name"), [("mean", "born"), ("first", "size")])
+def test_an_aggregate_of_empty_cells_has_the_usual_type(function, name):
+    kind, values = COLUMNS[name]
+    summaries = [{"function": function, "column": "x"}]
+    tables = ({"x": pa.array(cells, kind)} for cells in (values, [None]))
+    usual, empty = (applied("group rows", each, summaries=summaries)[0] for each in tables)
+    assert usual.schema.types == empty.schema.types
+
+
+BYSTANDERS = [
+    ("add column", {"mode": "expression", "expression": "id * 2"}),
+    ("filter rows", {"mode": "expression", "expression": "id > 0"}),
+    ("sort rows", {"by": [{"column": "id", "order": "descending"}]}),
+    ("unique rows", {}),
+    ("select columns", {"action": "front", "columns": "k"}),
+    ("clean table", {"rules": [{"action": "blank rows"}, {"action": "down", "columns": "k"}]}),
+    ("dates and texts", {"column": "k", "action": "rows"}),
+    ("window", {"function": "previous", "column": "id", "by": "k"}),
+    ("pivot table", {"action": "unpivot", "columns": "k"}),
+    ("check table", {"rules": [{"test": "not empty", "columns": "k"}], "action": "route"}),
+    *(("join tables", {"how": how}) for how in ("left", "outer", "semi", "anti", "cross")),
+]
+
+
+@pytest.mark.parametrize(("type", "fields"), BYSTANDERS)
+def test_columns_that_a_step_does_not_name_keep_their_types_and_values(type, fields):
+    columns = {x: pa.array([own[0], None, own[-1]], kind) for x, (kind, own) in COLUMNS.items()}
+    table = pa.table({"id": [0, 1, 2], "k": ["a b", None, "c"], **columns})
+    others = [{"k": ["c", "d"]}] if type == "join tables" else []
+    result, _ = applied(type, table, *others, **fields)
+    for name in COLUMNS:
+        expected = table[name].take(result["id"])
+        assert result[name].type == expected.type, name
+        assert comparable(result[name].to_pylist()) == comparable(expected.to_pylist()), name
