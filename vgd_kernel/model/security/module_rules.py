@@ -1,7 +1,7 @@
 """Node-RED's allow and deny lists for npm packages and the modules of function nodes.
 
-Source: Node-RED, ``checkModuleAllowed`` in ``registry/lib/util.js``. Version ranges are not
-evaluated: one in the deny list denies every version, and one in the allow list allows none.
+Source: Node-RED, ``checkModuleAllowed`` in ``registry/lib/util.js``. A rule whose version range
+cannot be evaluated denies in the deny list, and allows nothing in the allow list.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ from fnmatch import fnmatchcase
 from vgd_kernel.model.errors import PlatformError
 
 _EXACT = re.compile(r"\d+\.\d+\.\d+[\w.+-]*")
+_RELEASE = re.compile(r"(\d+)\.(\d+)\.(\d+)")
+_COMPARATOR = re.compile(r"([<>]=?|[=~^]?)v?(\d+(?:\.\d+){0,2})(?:\.[xX*]){0,2}")
 _PACKAGE = re.compile(r"(?:node:)?((?:@[^/]+/)?[^/@]*).*", re.DOTALL)
 
 
@@ -58,10 +60,40 @@ def passes(name: str, version: str, allowed: Sequence[str], denied: Sequence[str
     def specificity(rule: str, *, when_unsure: bool) -> float:
         rest, _, versions = rule[1:].partition("@")
         pattern = rule[:1] + rest
-        fits = version == versions if version and _EXACT.fullmatch(versions) else when_unsure
+        verdict = _is_in_range(version, versions)
+        fits = when_unsure if verdict is None else verdict
         if not fnmatchcase(name, pattern) or not (fits or versions in ("", "*")):
             return -1
         return pattern.index("*") if "*" in pattern else math.inf
 
     denial = max((specificity(rule, when_unsure=True) for rule in denied), default=-1)
     return denial < 0 or any(specificity(rule, when_unsure=False) > denial for rule in allowed)
+
+
+def _is_in_range(version: str, versions: str) -> bool | None:
+    """Return whether a version is in an npm range; None for a prerelease or unknown syntax."""
+    if version and _EXACT.fullmatch(versions):
+        return version == versions
+    if (release := _RELEASE.fullmatch(version)) is None:
+        return None
+    numbers, verdicts = tuple(map(int, release.groups())), []
+    for choice in versions.split("||"):
+        spelled = re.sub(r"(\S+) +- +(\S+)", r">=\1 <=\2", choice)
+        words = re.sub(r"(?<=[<>=~^]) +", "", spelled).split()
+        matches = [match for word in words if (match := _COMPARATOR.fullmatch(word))]
+        if not words or len(matches) < len(words):
+            return None
+        verdicts.append(all(_compares(numbers, match[1], match[2]) for match in matches))
+    return any(verdicts)
+
+
+def _compares(numbers: tuple[int, ...], operator: str, text: str) -> bool:
+    """Apply one comparator; the parts that it omits, as in ``<=1.2``, can have any value."""
+    bound = tuple(map(int, text.split(".")))
+    own = numbers[: len(bound)]
+    if operator in ("~", "^"):
+        first_nonzero = next((place for place, part in enumerate(bound, 1) if part), len(bound))
+        fixed = 2 if operator == "~" else first_nonzero
+        return own >= bound and own[:fixed] == bound[:fixed]
+    sign = "=" if own == bound else "<" if own < bound else ">"
+    return sign in (operator or "=")
