@@ -1,4 +1,4 @@
-"""The data model and plugin API of VGD. It uses no I/O, clock or asyncio.
+"""The data model and plugin API of VGD. It opens no connection and starts no process.
 
 Node authors import everything they need from this package:
 
