@@ -12,7 +12,7 @@ from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry
+from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry, installed
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.services.contexts.encoding import decode
@@ -138,4 +138,27 @@ async def test_a_new_revision_on_the_same_worker_goes_on_from_the_last_count(env
     assert second.run.contexts.states == {"n": {"n": 3}}
     assert second.run.contexts.read("t") == {"n": 3}
     assert second.run.contexts.read("t", "fast") == ({} if environment else {"n": 3})
+    await host.close()
+
+
+@pytest.mark.parametrize("before", [0, 2])
+async def test_a_node_that_was_changed_in_place_keeps_its_state_over_a_restart(before):
+    host, code = FlowHost(installed(), {}, {}), "state['n'] = state.get('n', 0) + 1"
+
+    def order(epoch, revision, state=()):
+        node = {**NODES[1], "type": "python", "code": f"{code}  # {revision}"}
+        return Order("f", epoch, revision, [NODES[0], node], {}, dict(state), 60)
+
+    frames = []
+    for revision, count in enumerate([before, 3], 1):
+        flow = await host.start(order(revision, revision))
+        await flow.state.follow("server", follower(frames), version=0)
+        for _ in range(count):
+            host.send("f", "n", {})
+        assert await flow.run.idle(60)
+        await flow.save()
+    await host.stop("f")
+    saved = {key: data for frame in frames for key, data in from_rows(frame["values"]).items()}
+    flow = await host.start(order(3, 2, [it for it in saved.items() if it[1] is not None]))
+    assert flow.run.contexts.states["n"]["n"] == 3
     await host.close()

@@ -233,6 +233,7 @@ def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]
     for id in rewired:
         nodes[id].rewire(plan.nodes[id], before, nodes)
     world.plan, world.readers, world.order = plan, Readers(plan.nodes), OrderAnalysis(plan.nodes)
+    world.contexts.flow = plan.flow
     if change.listeners or world.reports.routing.receipts.is_used:
         world.reports.routing = Routing(plan, nodes, world.new_id)
         world.links.update(plan, nodes)

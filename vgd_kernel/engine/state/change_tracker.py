@@ -153,8 +153,7 @@ class ChangeTracker:
                 continue
             for name in tuple(state):
                 yield from self._changed((STATES, id, name), state.get(name, UNDEFINED))
-            if self._digests.get((ENTRIES, id, ""), _UNSAVED) == _UNSAVED:
-                yield from self._changed((ENTRIES, id, ""), self._contexts.fingerprint(id))
+            yield from self._changed((ENTRIES, id, ""), self._contexts.fingerprint(id))
         for key in tuple(self._digests):
             if (key[0] == STATES and key[2] not in states.get(key[1], ())) or (
                 key[0] == ENTRIES and not states.get(key[1])

@@ -44,6 +44,7 @@ class Contexts:
     """The context stores and node states of a run.
 
     Attributes:
+        flow: The running flow, whose entries the saved states are matched with.
         stores: The named stores, in configuration order.
         holders: For each node ID, a function that returns the items that the node holds, and its
             mode.
@@ -82,7 +83,8 @@ class Contexts:
             for name, backend in backends.items()
         }
         self.default = default or next(iter(self.stores))
-        self._flow = flow
+        self.flow = flow
+        self._fingerprints: dict[str, tuple[object, str]] = {}
         entries = saved.get("entries", {})
         self.states: dict[str, dict[str, Any]] = {
             id: state
@@ -169,13 +171,13 @@ class Contexts:
 
     def node_scope(self, id: str, container: str) -> ScopeId:
         """Return the ID of a node's scope; in a subflow it uses the ID from the definition."""
-        around = self._flow.containers.get(container)
+        around = self.flow.containers.get(container)
         inside = around is not None and around.parent is not None
         own = id.removeprefix(f"{container}-") if inside else id
         return f"{own}:{container}" if container else own
 
     def _flow_scope(self, id: str) -> ScopeStore:
-        container = self._flow.containers.get(id)
+        container = self.flow.containers.get(id)
         around = container.parent if container is not None else None
         parent = self._scope(GLOBAL) if around is None else self._flow_scope(around)
         return self._scope(id, parent)
@@ -224,7 +226,7 @@ class Contexts:
         Disabled nodes still exist. Call this once, after nodes have stopped and before others
         start.
         """
-        self._flow = flow
+        self.flow = flow
         if any(store.last_known for store in self.stores.values()):
             known = set(self._known_scopes())
             for store in self.stores.values():
@@ -240,8 +242,8 @@ class Contexts:
 
     def _known_scopes(self) -> Iterator[ScopeId]:
         yield GLOBAL
-        yield from self._flow.containers
-        for id, entry in self._flow.nodes.items():
+        yield from self.flow.containers
+        for id, entry in self.flow.nodes.items():
             container = str(entry.get("z") or "")
             yield container
             yield self.node_scope(id, container)
@@ -249,15 +251,18 @@ class Contexts:
     def describe(self, id: str) -> str:
         """Return the name of a scope's or state's owner, for messages."""
         own, _, around = id.rpartition(":")
-        nodes, tab = self._flow.nodes, self._flow.containers.get(id)
+        nodes, tab = self.flow.nodes, self.flow.containers.get(id)
         entry = tab.entry if tab else nodes.get(f"{around}-{own}") or nodes.get(own or id, {})
         name = entry.get("name") or entry.get("label")
         return f'"{name}"' if name else str(entry.get("id", id))
 
     def fingerprint(self, id: str) -> str:
         """Return a digest of a node's settings; empty if there is no such node."""
-        entry = self._flow.nodes.get(id)
-        return "" if entry is None else fingerprint(entry)
+        if (entry := self.flow.nodes.get(id)) is None:
+            return ""
+        if self._fingerprints.get(id, (None,))[0] is not entry:  # every checkpoint asks
+            self._fingerprints[id] = entry, fingerprint(entry)
+        return self._fingerprints[id][1]
 
     # Used for inspection and persistence
 
