@@ -105,7 +105,7 @@ def test_later_edits_are_kept_and_a_conflict_applies_nothing(server, flow):
     proposal = flow.assist("Double it.")
     flow.update("in", {"name": "mine"})
     flow.update("out", {"name": "mine too"})
-    with pytest.raises(FlowError, match=r"out\.name changed"):
+    with pytest.raises(FlowError, match=r"\(out\)\.name changed"):
         proposal.accept()
     assert "f" not in flow
     flow.update("out", {"name": ""})
