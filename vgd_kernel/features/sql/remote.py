@@ -89,7 +89,8 @@ _FIND_TABLE = """SELECT CASE WHEN %(schema)s = '' THEN relname ELSE nspname || '
     ORDER BY nspname <> %(schema)s, relname <> %(table)s, relname DESC"""
 _NAMED_COLUMNS = {
     "postgresql": """SELECT attname, format_type(atttypid, atttypmod) FROM pg_attribute
-        JOIN pg_class c ON c.oid = attrelid WHERE relname IN :names ORDER BY attrelid, attnum""",
+        WHERE attrelid = ANY(ARRAY(SELECT oid FROM pg_class WHERE relname IN :names)) AND attnum > 0
+        ORDER BY attrelid, attnum""",
     "mysql": """SELECT lower(column_name), column_type FROM information_schema.columns
         WHERE table_name IN :names AND (table_schema = database() OR table_schema IN :names)""",
 }

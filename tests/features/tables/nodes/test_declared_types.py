@@ -184,6 +184,8 @@ def test_written_partitions_are_replaced_or_appended_to():
     style = Style(format="parquet", partition_by=("year",))
     (warning,) = write_partitions([SALES[:0]], "sales", style, LocalPublishing(), Options())
     assert "all partitions of sales were removed" in warning
+    assert list(read("sales").frame.dtypes.index) == ["v", "region", "year"]
+    assert read("sales").frame.empty
 
 
 def test_appended_partitions_get_the_types_of_the_folder_or_a_warning():

@@ -19,7 +19,7 @@ CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
 TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
-_OTHERS = re.compile(r"DATE|TIME|INTERVAL|YEAR|MONEY|BOOLEAN")
+_OTHERS = re.compile(r"YEAR|MONEY|BOOLEAN")
 _NO_TEXT = re.compile(rf"{NUMERIC.pattern}|BOOL")
 _NUMBER = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 _SINGLE = ("REAL", "FLOAT")
@@ -41,7 +41,7 @@ _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
     'too, or convert the times to UTC with "dates and text"'
 )
-_DROPS_NS = "drops nanoseconds. Round the times first, or store them as text"
+_READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
 _NS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
@@ -68,9 +68,13 @@ def losses(
             effect = (
                 _KEEPS_TIME if any(re.search(r"[T ][0:.]*[1-9]", str(x)) for x in cells) else ""
             )
-        elif database.dialect == "sqlite" and re.match("TIME|INTERVAL", type):
+        elif re.match(r"(DATE|TIME|INTERVAL)[^[]*$", type):
             is_fine = "[ns" in str(getattr(columns.get(name), "dtype", ""))
-            effect = _DROPS_NS if is_fine and any(_NS.search(str(x)) for x in cells) else ""
+            texts = map(str, cells if is_fine or database.dialect != "sqlite" else ())
+            effects = (x for text in texts for x in _time_effects(text, type, database.dialect))
+            yield from (
+                f'Column "{name}" is stored as {type}, which {x}.' for x in dict.fromkeys(effects)
+            )
         elif NUMERIC.match(type) or (database.dialect != "sqlite" and _OTHERS.match(type)):
             acts_as = type
             if database.dialect == "sqlite":  # it has neither scales nor small floats
@@ -137,41 +141,52 @@ def columns_of(values: Any) -> dict[str, Any]:
     return columns
 
 
+def _replacement(cell: str, type: str) -> str:
+    rules = (x for types, cells, x in _REPLACED if re.search(types, type) and re.match(cells, cell))
+    return next(rules, "")
+
+
+def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
+    """Yield every change that a column of dates, times or durations makes to a cell."""
+    if dialect == "sqlite":
+        yield from [_READ_WITHOUT_NS] if _NS.search(cell) else ()
+        return
+    if replaced := _replacement(cell, type):
+        yield replaced
+    if dialect == "postgresql" and type != "INTERVAL" and re.match(r"-?[1-9]\d* day", cell):
+        yield "wraps durations at 24 hours. Store them as INTERVAL"
+    if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
+        yield 'may misread dates such as 03/04/26. Convert them first with "clean table"'
+    default = 0 if dialect == "mysql" else _DIGITS.get(type, 6)
+    digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
+    if type == "DATE":
+        if re.search(r"\d[T ][0:.]*[1-9]", cell):
+            yield "drops the time of day. Store it as TIMESTAMP"
+    elif digits < 6 and re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell):
+        yield f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
+    elif _NS.search(cell) and not type.endswith("_NS"):
+        yield "drops nanoseconds. Round the times first, or store them as text"
+    clock = dialect in ("duckdb", "postgresql") and TEMPORAL.match(type) and _CLOCK.search(cell)
+    has_zone = "WITH TIME ZONE" in type or "TZ" in type
+    if clock and has_zone and re.search("[1-9]", clock[1] or ""):
+        yield _DROPS_ZONE
+    elif clock and clock[1] and not has_zone:
+        yield "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
+    elif clock and not clock[1] and has_zone:
+        yield "assumes the session's time zone. Give the times their own zone first"
+
+
 def _effect(cell: str, type: str, database: Database) -> str:
     if type.endswith("[]"):
         items = re.findall(r"-?\d[\d.e+-]*", cell) if NUMERIC.match(type) else ()
         return next(filter(None, (_effect(x, type[:-2], database) for x in items)), "")
-    for types, cells, effect in _REPLACED:
-        if re.search(types, type) and re.match(cells, cell):
-            return effect
-    if _NS.search(cell) and re.match(r"DATETIME|INTERVAL|TIME(?!\w*_NS)", type):
-        return _DROPS_NS
-    if type.startswith(("DATE", "TIME")):
-        if database.dialect == "postgresql" and re.match(r"-?[1-9]\d* day", cell):
-            return "wraps durations at 24 hours. Store them as INTERVAL"
-        if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
-            return 'may misread dates such as 03/04/26. Convert them first with "clean table"'
-        default = 0 if database.dialect == "mysql" else _DIGITS.get(type, 9)
-        digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
-        if re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell) and type != "DATE":
-            return f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
-        if type == "DATE" and re.search(r"\d[T ][0:.]*[1-9]", cell):
-            return "drops the time of day. Store it as TIMESTAMP"
-        has_zones = database.dialect in ("duckdb", "postgresql") and TEMPORAL.match(type)
-        clock = has_zones and _CLOCK.search(cell)
-        if clock and re.search("[1-9]", clock[1] or "") and "WITH TIME ZONE" in type:
-            return _DROPS_ZONE
-        if clock and clock[1] and "WITH TIME ZONE" not in type:
-            return "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
-        if clock and not clock[1] and "WITH TIME ZONE" in type:
-            return "assumes the session's time zone. Give the times their own zone first"
-    elif type.startswith("INTERVAL"):
-        return ""
-    elif database.dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
+    if replaced := _replacement(cell, type):
+        return replaced
+    if database.dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
         return "stores 1:30:00 as 13000. Use TIME_TO_SEC() for seconds"
-    elif re.match(r"0\d", cell):
+    if re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
-    elif type.startswith("DOUBLE"):
+    if type.startswith("DOUBLE"):
         if re.fullmatch(r"-?\d{16,99}", cell) and float(cell) != int(cell):
             return "rounds integers of this size. Store them as BIGINT or TEXT"
     elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:

@@ -8,6 +8,7 @@ from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -336,10 +337,22 @@ def _of_kind(column: Column, forced: str, options: Options) -> TypedColumn:
         return _as_kind(column, kind, options)
     kind = likely_kind(kind_counts(sample := _sample(column.texts)))
     typed = _as_kind(column, kind, options)  # a conversion succeeds only if all cells agree
-    if typed.rule.kind == "text" and len(sample) < len(column.texts) - column.texts.null_count:
+    is_sampled = len(sample) < len(column.texts) - column.texts.null_count
+    if (
+        typed.rule.kind == "text"
+        and is_sampled
+        and not (kind == "text" and _are_words(column.texts, sample))
+    ):
         overall = likely_kind(kind_counts(column.texts))
         return typed if overall == kind else _as_kind(column, overall, options)
     return typed
+
+
+def _are_words(texts: Any, sample: Any) -> bool:
+    """Return whether a column has a word and no digit, by its bytes, which is fast."""
+    letters = (np.frombuffer(chunk.buffers()[2] or b"", np.uint8) for chunk in texts.chunks)
+    has_digits = any(((each - ord("0") < 10) | (each > 127)).any() for each in letters)
+    return not has_digits and kind_counts(sample)["filled"] > 0
 
 
 def _as_kind(column: Column, kind: str, options: Options) -> TypedColumn:

@@ -76,7 +76,7 @@ _DIGITS = pa.large_binary()
 
 _MAX_THREADS = 8
 _CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
-_ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S)?)?")
+_ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S(\.%f)?)?)?")
 
 
 def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:

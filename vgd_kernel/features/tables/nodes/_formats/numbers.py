@@ -103,9 +103,9 @@ def _has_prefix(texts: Any, pattern: str) -> bool:
         _, offsets, data = chunk.buffers()
         starts = np.frombuffer(offsets, np.int64, len(chunk) + 1, chunk.offset * 8)
         letters = np.frombuffer(data, np.uint8)
-        first, second = (letters.take(starts[:-1] + at, mode="clip") for at in (0, 1))
-        is_negative = (first == ord("-")) & (second != ord("0"))
-        unusual = np.flatnonzero((first <= ord("0")) & (second != ord(".")) & ~is_negative)
+        unusual = np.flatnonzero(letters.take(starts[:-1], mode="clip") <= ord("0"))
+        first, second = (letters.take(starts[unusual] + at, mode="clip") for at in (0, 1))
+        unusual = unusual[(second != ord(".")) & ((first != ord("-")) | (second == ord("0")))]
         unusual = unusual[starts[unusual + 1] - starts[unusual] > 1]
         if len(unusual) and count(matches(chunk.take(unusual), pattern)):
             return True

@@ -60,6 +60,12 @@ def write_partitions(
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
             targets: dict[Path, Path] = {}
             for partition, rows in _partitions(batches, style.partition_by, warnings):
+                if rows.empty and (targets or (old and style.appends)):
+                    continue
+                if rows.empty and old:
+                    warnings.append(
+                        f"The table has no rows, so all partitions of {name} were removed."
+                    )
                 paths = (folder / partition / f"part-{at}{suffix}" for at in itertools.count())
                 target = next(
                     x for x in paths if x not in targets and not (style.appends and x in old)
@@ -72,8 +78,6 @@ def write_partitions(
                     warnings += _conform(targets[target], model)
             for target, draft in targets.items():
                 replace_file(draft, target)
-        if old and not (targets or style.appends):
-            warnings.append(f"The table has no rows, so all partitions of {name} were removed.")
         for stale in () if style.appends else old - targets.keys():
             options.guard.check_path(stale, write=True)
             stale.unlink()
@@ -128,6 +132,8 @@ def _partitions(
         ):
             text = "Partition by columns with simple values, and leave at least one for the files."
             raise TableError(text, field="partitionBy")
+        if frame.empty:  # a file without rows keeps the folder readable
+            yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
             own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
             cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
