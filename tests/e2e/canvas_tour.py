@@ -41,30 +41,32 @@ def edit(editor: Locator, name: str) -> None:
     def port(node: str, side: str) -> Locator:
         return editor.locator(f'.react-flow__node[data-id="{node}"] .react-flow__handle-{side}')
 
-    def pull_wire(node: str, to: tuple[float, float]) -> None:
+    def pull_wire(node: str, *points: tuple[float, float]) -> None:
         port(node, "right").hover()
         page.mouse.down()
-        page.mouse.move(*middle(find("node-out")), steps=2)
-        page.mouse.move(*to, steps=2)
+        for point in points:
+            page.mouse.move(*point, steps=4)
         expect(loose_wire).to_have_count(1)
 
     expect(find("tool-run")).to_be_visible()
     expect(editor).to_have_css("display", "flex")
     fit(editor)
 
-    # 1. Wires: canceled, released outside the canvas, to a port, and to the body of a node.
+    # 1. Wires: canceled, released outside the canvas, to the body of a node, and to a port.
+    # The lowest node comes first: after an edit, a list of changes may take the space below it.
     pull_wire("start", middle(find("node-out")))
     page.keyboard.press("Escape")
     expect(loose_wire).to_have_count(0)
     page.mouse.up()
-    pull_wire("start", (2, 400))
+    pull_wire("start", middle(find("node-out")), (2, 400))
     page.mouse.up()
     expect(loose_wire).to_have_count(0)
     find("chooser-search").press("Escape")
-    pull_wire("start", middle(port("work", "left")))
-    page.mouse.up()
+    fit(editor)  # the view has followed the wire, for as long as it was held outside
     x, y = middle(find("node-out"))
     pull_wire("work", (x + 15, y))
+    page.mouse.up()
+    pull_wire("start", middle(port("work", "left")))
     page.mouse.up()
     expect(wires).to_have_count(2)
 
