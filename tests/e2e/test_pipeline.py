@@ -68,5 +68,6 @@ def test_a_pipeline_runs_fails_and_continues_after_a_fix(lab: Lab, page: Page) -
     expect(page.locator(".jp-Notebook:visible")).to_contain_text("revenue = 60")
     page.locator(".lm-TabBar-tab", has_text="rides.flow.json").click()
     editor.get_by_test_id("node-usage").click(button="right")
+    page.get_by_role("menuitem", name="Run and debug").click()
     page.get_by_role("menuitem", name="Open notebook").click()
     expect(page.locator(".jp-Notebook:visible")).to_contain_text("rides * 5")
