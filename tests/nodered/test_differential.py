@@ -21,7 +21,7 @@ from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.settings import Settings, process_environment
 
 RECORDED = Path(__file__).with_name("differential.json")
-SEEDS = range(92)
+SEEDS = range(108)
 
 # An expression, what is asked of the value `v`, and a change to `msg.v` (None: it is a scalar).
 DATA = [
@@ -43,6 +43,10 @@ DATA = [
         "[v.name, v.message, v.code]",
         "msg.v.code++",
     ),
+    ("{b: 1, 7: 0}", "v", "msg.v[Object.keys(msg.v).length] = 1"),
+    ("[1].map(() => ({n: 0})).flatMap(o => [o, o])", "v", "msg.v[0].n++"),
+    ("[Buffer.alloc(1)].flatMap(b => [b, b])", "v.map(b => b[0])", "msg.v[0][0]++"),
+    ("[{a: 0 / 0, b: undefined, c: 2 ** 53 + 4}]", "v", "msg.v[3] = 1"),
     ("0 * -1", "v", None),
     ("Math.round(-0.2)", "v", None),
     ("0 / 0", "v", None),
@@ -68,6 +72,15 @@ CORE = [
     change("x", "str", "topic"),
     {"type": "delay", "pauseType": "delay", "timeout": "1", "timeoutUnits": "milliseconds"},
     {"type": "template", "field": "text", "syntax": "mustache", "template": "{{{v}}}"},
+    change("$type(v) & $count(v)", "jsonata", "text"),
+    change("v", "msg", "alias"),
+    {
+        "type": "delay",
+        "pauseType": "rate",
+        "rate": "1000",
+        "nbRateUnits": "1",
+        "rateUnits": "second",
+    },
 ]
 AS_JSON = [change("v", "msg", "json"), {"type": "json", "property": "json", "action": "str"}]
 
@@ -92,6 +105,8 @@ def steps_of(seed):
     if "held" not in str(steps):
         steps += rng.sample(CORE, rng.randint(1, 2))
         steps += [f"{mutate};", rng.choice(CORE)] if mutate and rng.random() < 0.7 else []
+        if mutate and rng.random() < 0.2:
+            steps += [change("v", "msg", "w"), f"{mutate.replace('msg.v', 'msg.w')};"]
         steps += AS_JSON if "Timeout" not in make and rng.random() < 0.3 else []
     is_local = "Timeout" in make or "Date(8" in make  # the text has an ID, or the time zone
     text = "typeof msg.text" if is_local else "msg.text"
@@ -186,9 +201,8 @@ async def without_nodejs(seeds, expected, folder, caplog):
 
 async def restarted(seeds, expected, folder, caplog):
     """Data continues where it was. Anything else starts anew, and the log names its key."""
-    seeds = [
-        seed for seed in seeds if "get twice" not in str(steps_of(seed))
-    ]  # it is saved as data
+    flattened = re.compile(r"get twice|\[b, b\]")  # only their data is saved, which the log says
+    seeds = [seed for seed in seeds if not flattened.search(str(steps_of(seed)))]
     log = []
     for _ in range(2):
         log += (await play(seeds, presses=1, state=folder / "state.sqlite"))[0]

@@ -11,6 +11,7 @@ from waiting import until
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.nodes.common.debug import TOGGLE
@@ -202,6 +203,8 @@ async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette,
         "hidden": "Object.defineProperty({}, 'a', {value: 1})",
         "tagged": "Object.assign(new Set(), {a: 1})",
         "regexp": "Object.assign(/a/g, {lastIndex: 1})",
+        "twice": "[bytes, bytes]",
+        "dates": "Array(2).fill(new Date())",
         "views": "[bytes, bytes.subarray(1)]",
     }
     exact = "[new Date(), /a/g, new Error('x'), new Map(), new Set([{}]), bytes, Buffer.from('b')]"
@@ -310,6 +313,7 @@ const {list, byId, error, raw} = flow.get('plant'), hadTimer = !!flow.get('timer
 flow.set('timer', setTimeout(() => {}, 1));
 list[0].n++;
 node.send({payload: `${byId.get('p').n} ${hadTimer} ${CHECK}`});"""
+TESTS_CLASS = "return {payload: flow.get('seen') instanceof Array}"
 CLASSES = """list instanceof Array && list[0] instanceof Object && byId instanceof Map &&
   error instanceof Error && raw instanceof Int16Array && !(list instanceof Map)"""
 
@@ -335,7 +339,7 @@ async def test_a_strict_run_refuses_a_syntax_error_in_node_red_too(make_palette)
 
 
 @pytest.mark.asyncio
-async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette):
+async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette, monkeypatch):
     code = """if (!flow.get('lib')) flow.set('lib', {next: () => 1});
       if (!flow.get('seen')) flow.set('seen', new Map());
       flow.get('seen').set(flow.get('seen').size, 0);
@@ -343,9 +347,13 @@ async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette):
       msg.payload = size * one"""
     entries, edited = joining(code, "n => n"), FUNCTION | {"id": "edited", "func": "this"}
     entries[1]["count"], entries[2]["func"] = "3", "return msg"
+    is_ready = False
+    monkeypatch.setattr(Installation, "is_ready", lambda self: is_ready)
     async with make_palette().run(entries) as flow:
         await flow.ask("f")
         assert not flow.run.engines()
+        is_ready = True
+        flow.log.clear()
         await flow.deploy([*entries, edited])
         await flow.ask("f")
         await flow.deploy(entries)
@@ -353,6 +361,14 @@ async def test_a_deploy_that_changes_the_engine_keeps_what_it_can(make_palette):
         (restarted, deleted) = flow.log
     assert "Unmodified nodes change their engine" in restarted
     assert "'lib' has a function" in deleted
+
+
+@pytest.mark.asyncio
+async def test_a_function_that_a_deploy_moves_has_new_classes(make_palette):
+    async with make_palette().run([FUNCTION | {"func": "flow.set('seen', [])"}]) as flow:
+        await flow.ask("f")
+        await flow.deploy([FUNCTION | {"func": TESTS_CLASS}])
+        assert (await flow.ask("f"))[0]["payload"] is False
 
 
 @pytest.mark.asyncio
@@ -378,3 +394,36 @@ async def test_a_broker_restarts_when_its_nodes_change_their_engine(make_palette
         ]), "nodes")  # fmt: skip
         assert {"b", "m"} <= set(deployed.stopped)
         assert any("mqtt" in line and "Connections close" in line for line in flow.log)
+
+
+@pytest.mark.asyncio
+async def test_a_join_in_python_collects_the_same_object_twice(make_palette, tmp_path):
+    make = "const o = flow.get('o') || {}; flow.set('o', o); msg.payload = o"
+    entries = joining(make, "(each, _, all) => each === all[0]")
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+        assert ((await flow.ask("f"))[0]["payload"], flow.log) == ([True, True], [])
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    "node",
+    [
+        {"type": "split", "property": "payload.list"},
+        {"type": "csv", "hdrout": "once"},
+        {"type": "switch", "property": "payload", "rules": [{"t": "eq", "vt": "prev"}]},
+    ],
+)
+async def test_a_python_node_that_needs_the_originals_warns(make_palette, tmp_path, node):
+    entries = [FUNCTION | {"func": COUNTS, "wires": [["n"]]}, node | {"id": "n", "wires": [[]]}]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert [each.node for each in flow.run.problems if each.code == "engine"] == ["n"]
+
+
+@pytest.mark.asyncio
+async def test_inject_sends_the_object_of_the_context(make_palette):
+    inject = {"id": "i", "type": "inject", "props": [{"p": "s", "v": "s", "vt": "flow"}]}
+    counts = {"initialize": "flow.set('s', {n: 0})", "func": "return {payload: ++msg.s.n}"}
+    async with make_palette().run([inject | {"wires": [["f"]]}, FUNCTION | counts]) as flow:
+        await flow.run.idle(30)
+        assert [(await flow.ask("i"))[0]["payload"] for _ in range(2)] == [1, 2]

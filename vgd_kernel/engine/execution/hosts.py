@@ -64,6 +64,7 @@ class Hosts:
         self._in_python: dict[str, Target] = {}
         self._services = world.services
         self._placed: tuple[Plan, Islands] | None = None
+        self._deploys = 0
         self.islands = Islands()
 
     def islands_of(self, plan: Plan, stopped: Collection[str] = ()) -> Islands:
@@ -90,6 +91,7 @@ class Hosts:
     def place(self) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
         plan, contexts, before = self._world.plan, self._world.contexts, self.islands
+        self._deploys += 1
         self.islands, known = self.islands_of(plan), set(before.warnings)
         for warning in self.islands.warnings:
             if warning not in known:
@@ -308,6 +310,9 @@ class Hosts:
     def document(self) -> Iterable[Mapping[str, Any]]:
         """Return the entries as the author wrote them."""
         return self._world.plan.document
+
+    def is_redeployed(self) -> bool:
+        return self._deploys > 1
 
     def folder(self) -> FlowFolder:
         folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)

@@ -1,6 +1,6 @@
 """Decides which tabs run in Node-RED's runtime, and which of their nodes stay in Python.
 
-A tab is an *island* if it has a community node, or a function whose result may differ in Python
+A tab is an *island* if it has a community node, or a node whose result may differ in Python
 (`model.js.fast_path`). So is every tab that shares links, connections or the global context with
 one. Node-RED's own code runs the core nodes of an island. A node stays in Python if Node-RED lacks
 it, or lacks something that the run promises for it (`Guarantees`).
@@ -21,7 +21,13 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import CAPTURED, SHARED, differences, restart_losses
+from vgd_kernel.model.js.fast_path import (
+    differences,
+    may_keep_objects,
+    restart_losses,
+    sets_nested_property,
+    sharing_nodes,
+)
 
 HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
@@ -129,23 +135,37 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
         islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
     advice = obstacle or "Node-RED's runtime runs only JavaScript without the replicated store."
     for id, (cause, effect) in inexact.items():
-        if id not in islands.hosted:
-            text = f"The code {cause}. Unlike in Node-RED, {effect}"
+        is_function = plan.nodes[id].builtin_type == "function"
+        if id not in islands.hosted and (obstacle or is_function):
+            text = f"{'The code' if is_function else 'It'} {cause}. Unlike in Node-RED, {effect}"
             warnings.append(_warning(plan.nodes[id], text, advice))
-    shared = [id for id in islands.hosted if inexact.get(id) in (SHARED, CAPTURED)]
-    sharing = {_tab(plan, plan.nodes[id]) for id in shared}
-    in_python = (node for id, node in plan.nodes.items() if id not in islands.hosted)
-    holders = [node for node in in_python if _holds_objects(node) and _tab(plan, node) in sharing]
-    for node in holders:
-        is_nested = node.entry.get("build") == "merged" or "." in node.entry.get("property", "")
-        if is_nested or node.entry.get("op2type") in ("flow", "global"):
-            text = "It sends copies. Unlike in Node-RED, they do not share changes with the context"
-            warnings.append(_warning(node, text, "Read current values from the context after it."))
-    return replace(islands, warnings=tuple(warnings), refreshed=frozenset(n.id for n in holders))
+    sharing = sharing_nodes([node.entry for node in plan.nodes.values()], inexact) - islands.hosted
+    others = [
+        n for id, n in plan.nodes.items() if id in sharing and _tab(plan, n) in islands.reasons
+    ]
+    text = "It sends copies. Unlike in Node-RED, they do not share changes with the context"
+    advice = "Read current values from the context after it."
+    warnings += [_warning(node, text, advice) for node in others if _needs_originals(node)]
+    holders = frozenset(node.id for node in others if _holds_objects(node))
+    return replace(islands, warnings=tuple(warnings), refreshed=holders)
+
+
+def _needs_originals(node: NodePlan) -> bool:
+    """Return whether a core node with state does more with objects than pass or collect them."""
+    kind, entry = node.builtin_type, node.entry
+    if kind == "join" and entry.get("mode", "auto") != "auto":
+        only_passes = entry.get("mode") == "custom" and entry.get("build") != "merged"
+    else:
+        only_passes = kind in HOLDING - {"csv"}
+    is_exact = only_passes and not (sets_nested_property(entry) or may_keep_objects(entry))
+    return kind in {*HOLDING, "switch"} and not is_exact
 
 
 def is_holding(node: NodePlan) -> bool:
     """Return whether a node has state between messages; one that sorts arrays has none."""
+    if node.builtin_type == "csv":
+        entry = node.entry
+        return bool(entry.get("hdrin")) or "once" in entry.values() or "mult" in entry.values()
     return node.builtin_type in HOLDING and getattr(node.config, "targetType", "") != "msg"
 
 
@@ -214,7 +234,7 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
         awaits_commits = any("replicated" in text for _, text in texts_in(entry))
         return is_plain and not awaits_commits and not guarantees.guards_code
     if kind == "inject":  # only an interval is frequent enough for its crossings to matter
-        return bool(entry.get("repeat")) or uses_global(entry, in_subflow=False)
+        return bool(entry.get("repeat")) or _names_context(entry)
     if is_holding(node) or (kind == "switch" and _remembers(entry)):
         return not (guarantees.keeps_state or guarantees.is_deployed)
     if kind in FILE_TYPES:

@@ -179,9 +179,10 @@ class NodeRedSidecar:
         held = [m for m in msgs if any(isinstance(v, (dict, list, bytes)) for v in m.values())]
         if not held or self._contexts is None or not self._deployed.is_set():
             return
+        first_copies: dict[int, Any] = {}  # several messages may have the same object
         for msg, changes in zip(held, self._contexts.changes(holder, held), strict=False):
             for key, value in changes:
-                msg[key] = overwrite(msg[key], value)
+                msg[key] = first_copies.setdefault(id(value), overwrite(msg[key], value))
 
     def _on_idle(self, is_idle: bool) -> None:
         if not (answer := self._idle_answers.popleft()).done():
@@ -350,7 +351,8 @@ class NodeRedSidecar:
         sources = {name: str(package.source) for name, package in needed.items()}
         self._deployment = next(self._numbers)
         self._send_watching()
-        surroundings = {"document": written, "moduleFolder": self._module_folder()}
+        surroundings: dict[str, Any] = {"document": written, "moduleFolder": self._module_folder()}
+        surroundings["isRedeployed"] = self._view.is_redeployed()
         process.notify("deploy", self._deployment, entries, credentials, sources, surroundings)
         process.read(True)
         if not (nodes or standing or self._has_globals):

@@ -75,7 +75,6 @@ class UserSettings:
         live_globals: Keys of ``functionGlobalContext`` whose values are not JSON.
         by_type: Node type to the setting that only Node-RED's own node applies.
         has_unlisted_globals: ``global.keys()`` must omit JSON values of ``functionGlobalContext``.
-        hosts_modules: Functions that name modules run in Node-RED's runtime, with their tabs.
         nodes_dirs: ``nodesDir``, as absolute paths.
         packages: Which packages may be installed and loaded.
     """
@@ -85,16 +84,13 @@ class UserSettings:
     live_globals: tuple[str, ...] = ()
     by_type: Mapping[str, str] = field(default_factory=dict)
     has_unlisted_globals: bool = field(default=False, kw_only=True)
-    hosts_modules: bool = field(default=False, kw_only=True)
     nodes_dirs: tuple[Path, ...] = ()
     packages: PackageRules = field(default_factory=PackageRules)
 
     @property
     def needs_node_red(self) -> bool:
         """`reason` may return something."""
-        return bool(
-            self.live_globals or self.by_type or self.has_unlisted_globals or self.hosts_modules
-        )
+        return bool(self.live_globals or self.by_type or self.has_unlisted_globals)
 
     def reason(self, entry: Mapping[str, Any]) -> str:
         """Return why a core node must run in Node-RED's runtime; empty if it need not.
@@ -108,8 +104,6 @@ class UserSettings:
         kind = str(entry.get("type"))
         if kind in self.by_type:
             return f"Its {kind} nodes use {self.by_type[kind]} from settings.js."
-        if self.hosts_modules and kind == "function" and entry.get("libs"):
-            return "One of its functions imports a module."
         if self.has_unlisted_globals and any("global.keys" in text for text in strings_in(entry)):
             return "It lists the global context, and settings.js sets exportGlobalContextKeys."
         if not self.live_globals or kind not in _READERS:

@@ -139,6 +139,9 @@ class RunView(Protocol):
     def document(self) -> Iterable[Mapping[str, Any]]:
         """Return the entries as the author wrote them."""
 
+    def is_redeployed(self) -> bool:
+        """Return whether the run has had a deploy since it started."""
+
     def folder(self) -> FlowFolder:
         """Return the folder of the run."""
 

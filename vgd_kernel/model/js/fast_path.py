@@ -1,20 +1,26 @@
-"""Finds the function nodes for which the Python engine may not give Node-RED's result.
+"""Finds the nodes for which the Python engine is not known to give Node-RED's result.
 
-The engine copies values between V8 and Python. A copy is exact for data of any type, but it has
-neither the identity nor the behavior of the original. Both need certain syntax, so the source shows
-where they can matter. The analysis errs toward a difference, which costs only speed: names that
-occur in one statement, other than as operands, count as the same object.
+The engine copies values between V8 and Python. That is exact if three things hold:
+
+1. The code is in the allowlist of `subset`.
+2. Only plain data leaves it, or dates and buffers that no core node interprets. Even plain data
+   can have ``undefined``, NaN or holes, so only the core nodes in `_EXACT` may interpret it.
+3. No object is in two places (the messages, a context key, a timer) while something can change it.
+
+Whatever cannot be shown to hold counts as a difference.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
+from itertools import combinations
 from typing import NamedTuple
 
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
-from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES
+from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Objects, UnprovenError
 
 
 class Difference(NamedTuple):
@@ -24,125 +30,70 @@ class Difference(NamedTuple):
     effect: str
 
 
-SHARED = Difference(
+_SHARED = Difference(
     "may share an object or buffer, such as between a context and a message",
     "a change to one of them may not reach the other",
 )
-_BEHAVIOR = Difference(
-    "defines a class, an accessor or other behavior of an object",
-    "other nodes get a copy without that behavior",
+_CAPTURED = Difference(
+    "may use an object in a timer after sending or storing it", "it misses later changes"
 )
-_FOREIGN = Difference(
-    "may send an object of a module's class", "other nodes get a copy without its behavior"
+_INTERPRETED = Difference(
+    "may pass a date, a buffer or an irregular array to a core node",
+    "that node may convert it differently",
 )
-_UNTYPED = Difference(
-    "imports a module and may store a Map, Set or typed array", "the stored copy lacks that type"
+_CONVERTED = Difference(
+    "may convert, sort or evaluate the values of a JavaScript function",
+    "undefined, NaN and holes in arrays may give another result",
 )
-_CLASS_TEST = Difference(
-    "tests the class of a value and uses a context", "a restored value fails that test"
+_EMULATED = "it runs in an emulation, where that may give another result"
+_CODES = ("func", "initialize", "finalize")
+_PLAIN = frozenset({"array", "copy", "object", MESSAGE, PART})
+_TYPED = frozenset({"Array", "Buffer", "Date", "match"})
+_INTERPRETERS = frozenset({
+    "batch", "change", "csv", "html", "inject", "join", "json", "range", "rbe", "sort", "split",
+    "switch", "template", "trigger", "xml", "yaml",
+})  # fmt: skip
+"""The core nodes that use contexts, or do more with a message than pass it on or transmit it."""
+
+_EXACT = frozenset({
+    "batch", "change", "inject", "join", "json", "range", "rbe", "split", "switch", "template",
+    "trigger",
+})  # fmt: skip
+_TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
+_NAMES_CONTEXT = re.compile(
+    r"^(?:flow|global)$|\$(?:flow|global)Context|\{[\s{&#^]*(?:flow|global)"
 )
-CAPTURED = Difference(
-    "may use a message later after sending it", "it misses the changes of later nodes"
+_SCOPE = r"(?<![\w$.])(?:context\.)?(?:context|flow|global)"
+_SETS_PROPERTY = re.compile(
+    rf"""(?<!['"])({_SCOPE}(?:\.[\w$]+|\[[^\[\]]*\]))[\w$.]*\s*(?:[-+*/|?]{{0,2}}=(?![=>])|\+\+|--)"""
+    rf"|assign\(({_SCOPE}),"
 )
-_PROPERTY = Difference(
-    "sets a property of context.global or context.flow", "a deploy may delete that property"
-)
-_SANDBOX = Difference("uses `this` or its global object", "that object lacks msg, node and env")
+_USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
+_MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|Interval))\b")
 
 
 class _Use(NamedTuple):
-    """What nodes may do with objects. An empty key stands for any.
+    """What nodes may do with the objects in places: `PART` for the messages, or context keys.
 
     Attributes:
-        reads: The context keys whose values they look into.
-        shares: The keys whose objects are also in messages.
-        changes: They change objects in place, or depend on which object is which.
-        handles: The keys under which they store a timer, a function, or a Map, Set or typed array.
-        timed: The keys whose values a timeout may change.
+        links: Pairs of places that may get the same object.
+        changed: The places whose objects they change in place, or compare by identity.
+        inspected: The keys whose objects they look into.
+        stored: The keys that they set.
+        filled: The keys that they may set to an object.
+        typed: The kinds of `_TYPED` that they send or store. A copy loses their identity.
     """
 
-    reads: frozenset[str] = frozenset()
-    shares: frozenset[str] = frozenset()
-    changes: bool = False
-    handles: frozenset[str] = frozenset()
-    timed: frozenset[str] = frozenset()
-
-    def joined(self, other: _Use) -> _Use:
-        changes = self.changes or other.changes
-        return _Use(self.reads | other.reads, self.shares | other.shares, changes)
-
-    def shows_copies(self, total: _Use) -> bool:
-        """Return whether it uses a key under which the connected nodes could notice a copy."""
-        keys = _common(total.reads, total.shares)
-        return total.changes and bool(_common(keys, self.reads | self.shares))
-
-
-def _common(one: frozenset[str], other: frozenset[str]) -> frozenset[str]:
-    return frozenset(key for key in one | other if {key, ""} & one and {key, ""} & other)
-
-
-_Modules = tuple[tuple[str, str], ...]
-_ON_START = "\n;/* On Start */\n"
-_ANY = frozenset({""})
-_LITERAL = re.compile(
-    r"""//[^\n]*|/\*.*?\*/|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|`(?:\\.|[^`\\])*`"""
-    r"|(?:(?<=[(,=:!&|?+])|(?<=return))\s*/(?![/*])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n\[])+/\w*",
-    re.DOTALL,
-)
-_HAS_BEHAVIOR = re.compile(
-    r"(?<![\w$.])(?:class\b(?!\s*:)|[gs]et\s+[\w$\[\"]|(?:Proxy|Reflect|Symbol)\b)|\btoJSON\b(?!\(\)"
-    r"(?!\s*\{))|(?<!\.)\b(?:toString|valueOf)\s*[(:]|\.(?:toString|valueOf)\s*=(?!=)|\b__proto__\b"
-    r"|\.prototype\b(?!\.\w+\.(?:call|apply))|\b__define[GS]etter__"
-    r"|\bObject\s*\.\s*(?:create|defineP|freeze|seal|preventExtensions|setPrototypeOf)"
-)
-_SEES_SANDBOX = re.compile(r"(?<![\w$.])(?:this|globalThis|eval|Function|__node__|__msgid__)\b")
-_SCOPE = r"(?<![\w$.])(?:context\s*\.\s*)?(?:context|flow|global)\b"
-_READ = r"\$read_\w*+"
-_CONSTANT = r"""(?:-?\d[\w.]*|""|(?:null|undefined|true|false)\b)"""
-_NAME = r"(?<![\w$])(?<![^.]\.)[A-Za-z_$][\w$]*+"
-_MEMBER = r"(?:\??\.[\w$]++|\[[^\[\]]*\])"
-_ASSIGNS = r"\s*(?:(?:[-+*/%&|^?<>]{2,3}|[-+*/%&|^])?=(?![=>])|\+\+|--)"
-_COLLECTION = r"\bnew\s+(?:Map|Set|\w+Array)\b"
-_CHANGES = re.compile(
-    rf"(?:(?<!\bmsg)(?<!\.)\.[\w$]+|(?<!\bmsg)\[[^\[\]]*\]|\]\]){_ASSIGNS}"
-    rf"|(?:\bdelete\b|\+\+|--)\s*(?!msg{_MEMBER}(?![.\[]))[\w$]+[.\[]"
-    r"|\.(?:push|pop|shift|unshift|splice|sort|reverse|fill|copy\w*|add|delete|clear|assign|is"
-    r"|(?:set|write|swap)\w*)\s*\(|" + _COLLECTION + r"|\$store_\w*\([^;\n]*\bmsg\b(?![.\[])"
-    # a stored object that becomes the message is changed by almost any node
-    rf"|\breturn[\s\[]+{_READ}(?![.\[])"
-    rf"|\b(\w+)\s*=\s*{_READ}(?![.\[])[\s\S]*\breturn[\s\[]+\1\b(?![.\[])"
-)
-_COMPARES = re.compile(rf"(?<![\s\d\"=!])\s*[=!]==?(?!=|\s*{_CONSTANT})")
-_MAKES_SCALAR = re.compile(
-    r"\b(?:Math\.\w+|Number|String|Boolean|parse(?:Int|Float)|isNaN|JSON\.stringify|Object\.keys"
-    r"|Array\.isArray|node\.(?:log|warn|status)|RED\.util\.cloneMessage)\([^()]*\)"
-    rf"|{_NAME}{_MEMBER}*\.(?:length|size)\b"
-)
-_STATEMENT_END = re.compile(
-    r";|(?:(?<=\))|(?<==>)|(?<=else)|(?<=try))\s*\{|(?<=[\w$)\]}\"])[ \t]*\n(?!\s*[.?:&|,=+])"
-)
-_NO_OBJECT = re.compile(
-    r"const|let|var|if|else|for|of|in|while|new|await|async|typeof|try|catch|true|false|null"
-    r"|undefined|Object|Array|Date|Math|JSON|Buffer|Map|Set"
-)
-_RUNS_LATER = re.compile(r"\bset(?:Timeout|Interval)\b")
-_CALLS_BACK = r"\bset(?:Timeout|Interval)|\.(?:then|on|once)"
-_STORES_FUNCTION = re.compile(r"\$store_(\w*)\(\s*(?:async|function|(?:\w+|\([^()]*\))\s*=>)")
-_SETS_PROPERTY = re.compile(rf"({_SCOPE}{_MEMBER})(?:{_MEMBER})*{_ASSIGNS}|assign\(({_SCOPE}),")
-_BYTES = frozenset({"#bytes"})
-"""A key that stands for the memory behind buffers and typed arrays."""
-
-_MAKES_VIEW = re.compile(r"\.(?:subarray|buffer)\b|\bArrayBuffer\b")
-_SENDS_SLICE = re.compile(rf"(?:\bmsg{_MEMBER}+\s*=|\$store_|\w:)[^;\n]*\.slice\([^()]*\)(?!\.)")
-_WRITES_BYTES = re.compile(rf"\.(?:swap\d+|write\w*|fill|copy)\(|\[\s*(?:\d+|i)\s*\]{_ASSIGNS}")
-_WAITS = re.compile(r"\b(?:setTimeout|setInterval|await)\b")
-_SENDS_ORIGINAL = re.compile(r"\breturn[ \t]+(?!null\b)[\w\[{]|,\s*false\s*\)")
-_WAITS_AFTER_SENDING = re.compile(r"\.send\s*\([^;\n]*,\s*false\s*\).*\bawait\b", re.DOTALL)
-_SENDS = frozenset({"return", "node", "function", "arguments"})
+    links: frozenset[tuple[str, str]] = frozenset()
+    changed: Objects = SCALAR
+    inspected: Objects = SCALAR
+    stored: Objects = SCALAR
+    filled: Objects = SCALAR
+    typed: frozenset[str] = frozenset()
 
 
 def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
-    """Return the difference of each JavaScript function that has one, by ID.
+    """Return the difference of each JavaScript function, or core node beside one, by ID.
 
     >>> list(differences([{"id": "f", "type": "function", "func": "flow.get('a').push(msg.a)"}]))
     ['f']
@@ -150,46 +101,92 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     {}
     """
     enabled = [entry for entry in entries if not entry.get("d")]
-    functions = {str(e["id"]): (e, *_analyze(*_code(e))) for e in enabled if _is_javascript(e)}
-    result = {id: difference for id, (_, _, difference) in functions.items() if difference}
-    if not any(any(use) for _, use, _ in functions.values()):
-        return result
-    uses = [(entry, use) for entry, use, _ in functions.values()]
-    uses += [(entry, _use_of_core_node(entry)) for entry in enabled if entry["type"] in _CORE]
-    if not any(use.shares or use.handles for _, use in uses):
-        return result
-    tabs, totals, loaded = _connected_tabs(enabled), dict[str, _Use](), dict[str, frozenset[str]]()
-    for entry, use in uses:
-        group = tabs.find(str(entry.get("z")))
-        totals[group] = use.joined(totals.get(group, use))
-        if entry["type"] in _CORE:
-            loaded[group] = use.shares.union(use.reads, loaded.get(group, ()))
-    for id, (entry, use, _) in functions.items():
-        total = totals[group := tabs.find(str(entry.get("z")))]
-        loses_handle = _common(use.handles, loaded.get(group, frozenset()))
-        if loses_handle or use.shows_copies(total) or (use.changes and total.shows_copies(total)):
-            result.setdefault(id, SHARED)
+    if not any(map(_is_javascript, enabled)):
+        return {}
+    result, tabs = dict[str, Difference](), _connected_tabs(enabled)
+    groups: dict[str, list[tuple[Entry, _Use]]] = defaultdict(list)
+    for entry in enabled:
+        for use in _uses(entry):
+            if isinstance(use, _Use):
+                groups[tabs.find(str(entry.get("z")))].append((entry, use))
+            elif entry.get("language") != "typescript":  # which Node-RED lacks
+                result.setdefault(str(entry["id"]), use)
+    for members in groups.values():
+        total = _Use(*(SCALAR.union(*each) for each in zip(*(u for _, u in members), strict=True)))
+        shared = _shared_places(total)
+        functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
+        for entry, _ in members if functions else ():
+            if not _is_javascript(entry) and not _is_exact(entry):
+                result[str(entry["id"])] = _CONVERTED
+        users = [
+            id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
+        ]
+        interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
+        for id, use in functions:
+            if (use.typed and total.changed) or (shared and (id in users or not users)):
+                result.setdefault(id, _SHARED)
+            elif use.typed and interprets:
+                result.setdefault(id, _INTERPRETED)
     return result
+
+
+def _is_exact(entry: Entry) -> bool:
+    is_expression = entry.get("mode") == "reduce" or any(
+        text in ("jsonata", "jsonata_exp") for _, text in texts_in(entry)
+    )
+    return entry["type"] in _EXACT and (entry["type"] == "inject" or not is_expression)
+
+
+def _shared_places(use: _Use) -> Objects:
+    """Return the places in which a copy could be told from the original."""
+    scalars = SCALAR if KEY in use.filled else use.stored - use.filled - use.changed - {KEY}
+    links = [link for link in use.links if scalars.isdisjoint(link)]
+    places, groups = SCALAR.union(*links), _Groups()
+    if KEY in (named := places | use.changed | use.inspected):
+        links += [(KEY, key) for key in named - scalars - {PART}]
+    for link in links:
+        groups.join(*link)
+    roots = {*map(groups.find, places)} & {*map(groups.find, use.changed)}
+    roots &= {*map(groups.find, use.inspected)}
+    return frozenset(place for place in named if groups.find(place) in roots)
+
+
+def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference]) -> set[str]:
+    """Return the nodes whose messages may have objects that another node has kept."""
+    tabs = _connected_tabs(entries)
+    groups = {str(entry["id"]): tabs.find(str(entry.get("z"))) for entry in entries}
+    unproven = {
+        groups[id] for id, each in inexact.items() if each not in (_CONVERTED, _INTERPRETED)
+    }
+    unproven &= {groups[str(entry["id"])] for entry in entries if may_keep_objects(entry)}
+    return {id for id, group in groups.items() if group in unproven}
+
+
+def may_keep_objects(entry: Entry) -> bool:
+    """Return whether a node may keep an object after it has sent it."""
+    if _is_javascript(entry):
+        return bool(entry.get("initialize") or _MAY_KEEP.search(str(entry.get("func"))))
+    return entry["type"] in _INTERPRETERS and bool(_use_of_core_node(entry).links)
+
+
+def sets_nested_property(entry: Entry) -> bool:
+    """Return whether a core node may write below the top level of a message or context."""
+    texts = list(texts_in(entry)) if entry["type"] in _INTERPRETERS - {"rbe", "switch"} else []
+    fields = _TARGETS | {"to"} if ("t", "move") in texts else _TARGETS
+    return any(field in fields and re.search(r"[.\[$]", text) for field, text in texts)
 
 
 def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do."""
-    if not _is_javascript(entry):
-        return
-    source, modules = _code(entry)
-    if names := sorted(_properties(source)):
+    source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
+    source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
+    if names := sorted(set(map("".join, _SETS_PROPERTY.findall(source)))):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
-    code = _simplified(source)
-    flags = re.findall(r"\$store_(\w+)\(\s*(?:true|1)\b", code) if _WAITS.search(code) else ()
-    if names := sorted(_analyze(source, modules)[0].timed.union(flags) - _ANY):
-        text = f"A restart ends timers, but restores the values that they use: {', '.join(names)}"
+    handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
+    names = sorted(set(_USES_KEY.findall(source)).difference(handles))
+    if names and re.search(r"\b(?:setTimeout|await)\b", source):
+        text = f"A restart ends timers, but restores values that they may use: {', '.join(names)}"
         yield text, "If that is a lock, reset it in On Start."
-
-
-def _properties(source: str) -> set[str]:
-    """Return the properties that code sets directly on a context object."""
-    code = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
-    return set(map("".join, _SETS_PROPERTY.findall(_LITERAL.sub(_blank, code))))
 
 
 class _Groups:
@@ -208,9 +205,6 @@ class _Groups:
         for name in names[1:]:
             self._parents[self.find(name)] = self.find(names[0])
 
-    def has(self, one: str, other: str) -> bool:
-        return self.find(one) == self.find(other)
-
 
 def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
     """Group the tabs and subflows between which messages or context values pass."""
@@ -226,152 +220,69 @@ def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
     return tabs
 
 
-_CORE = frozenset({
-    "change", "html", "inject", "json", "range", "sort", "split", "switch", "template", "trigger",
-    "xml", "yaml",
-})  # fmt: skip
-
-
-def _use_of_core_node(entry: Entry) -> _Use:
-    texts, is_test = list(texts_in(entry)), entry["type"] in ("switch", "template")
-    words = frozenset(word for _, text in texts for word in re.findall(r"\w+", text))
-    use = _Use(changes=entry["type"] == "sort")
-    for field, text in texts:
-        if text in ("flow", "global") or re.search(
-            r"\$(flow|global)Context|\{ *(flow|global)", text
-        ):
-            keys = _ANY if "$" in text else words
-            use = use.joined(
-                _Use(use.reads if field == "pt" else keys, use.shares if is_test else keys)
-            )
-        elif field in ("p", "property", "outproperty", "field") and re.search(r"[.\[]", text):
-            use = use._replace(changes=use.changes or entry["type"] != "switch")
-    return use
-
-
 def _is_javascript(entry: Entry) -> bool:
     return entry["type"] == "function" and entry.get("language") != "python"
 
 
-def _code(entry: Entry) -> tuple[str, _Modules]:
-    """Return all code of a function, and the variable and name of each module that it loads."""
-    libs = entry.get("libs")
-    modules = tuple(
-        (str(lib.get("var")), module)
-        for lib in (libs if isinstance(libs, list) else ())
-        if isinstance(lib, dict)
-        and (module := str(lib.get("module")).removeprefix("node:")) not in ISOLATE_MODULES
+def _uses(entry: Entry) -> Iterator[_Use | Difference]:
+    if entry["type"] in _INTERPRETERS:
+        yield _use_of_core_node(entry)
+    elif _is_javascript(entry):
+        if entry.get("libs"):
+            yield Difference("imports a module", "its objects reach other nodes as copies")
+        yield from (_use_of_code(str(entry[code])) for code in _CODES if entry.get(code))
+
+
+def _use_of_core_node(entry: Entry) -> _Use:
+    kind, texts = entry["type"], list(texts_in(entry))
+    changes = sets_nested_property(entry) or kind in ("batch", "join", "sort", "split")
+    keys = SCALAR
+    if mentions := [text for _, text in texts if _NAMES_CONTEXT.search(text)]:
+        words = {word for _, text in texts for word in re.findall(r"\w+", text)}
+        paths = [text for field, text in texts if field not in ("template", "from")]
+        is_computed = any("$" in text or "[msg" in text for text in mentions + paths)
+        keys = frozenset(KEY + word for word in ([""] if is_computed else words))
+    is_reader = kind in ("inject", "switch") or entry.get("fieldType") == "msg"
+    return _Use(
+        links=frozenset((PART, key) for key in keys if kind != "switch"),
+        changed=frozenset({PART} if changes else ()),
+        inspected=keys,
+        filled=SCALAR if is_reader else keys,
     )
-    body, start, stop = (entry.get(key) or "" for key in ("func", "initialize", "finalize"))
-    return f"{body}\n;{stop}{_ON_START}{start}\n", modules
 
 
 @lru_cache(4096)
-def _analyze(source: str, modules: _Modules) -> tuple[_Use, Difference | None]:
-    code = _simplified(source)
-    values = re.sub(rf"(?:\|\||\?\?)\s*{_CONSTANT}", "", code)
-    values = re.sub(rf"(?<![\w$)\]])\(\s*({_READ})\s*\)", r"\1", values)
-    for counter in set(re.findall(rf"({_NAME})\s*(?:\+\+|--|[-+]=)", values)):
-        number = rf"(?<![\w$.]){re.escape(counter)}\b(?:\s*=\s*{_READ}(?![.\[]))?"
-        values = re.sub(number, "0", values)
-    values = _without_operands(values, _NAME)
-    objects = _MAKES_SCALAR.sub("0", _MAKES_SCALAR.sub("0", values))
-    objects = _without_operands(objects, f"{_NAME}{_MEMBER}*+")
-    names = _Groups()
-    for statement in _STATEMENT_END.split(objects):
-        names.join(*_objects_in(statement))
-    rest = re.sub(rf"(?<![\w$.])[\w$]+\s*=\s*{_READ}\s*(?=[;\n])", "", values)
-    used = set(map(names.find, _objects_in(rest)))
-    accesses = re.findall(r"(\$(read|store)_(\w*))", values)
-    accesses += [(name, "read", f"#{name}") for name in _global_variables(source, code)]
-    gets = [(name, key) for name, verb, key in accesses if verb == "read"]
-    reads = frozenset(key for name, key in gets if names.find(name) in used)
-    aliases = frozenset(
-        key for name, _, key in accesses for n, _, k in accesses if k != key and names.has(name, n)
+def _use_of_code(source: str) -> _Use | Difference:
+    try:
+        code = Effects(source)
+    except (UnprovenError, RecursionError) as error:
+        what = str(error) if isinstance(error, UnprovenError) else "deeply nested code"
+        effect = "that object lacks msg, node and env" if what == "`this`" else _EMULATED
+        return Difference(f"uses {what}", effect)
+    stored = frozenset(name for name in code.contents if name.startswith(KEY))
+    sent = code.reachable(code.sent | {MESSAGE})
+    keys = stored | {name for name in sent | code.reachable(stored) if name.startswith(KEY)}
+    places = {key: code.reachable(frozenset({key})) for key in keys}
+    in_contexts = SCALAR.union(*places.values())
+    kinds = {name.partition(" ")[0] for name in (sent | in_contexts) - keys}
+    if others := sorted(kinds - _PLAIN - _TYPED):
+        cause = f"may send or store an object of the type {others[0]}"
+        return Difference(cause, "other nodes get a copy, or only its data")
+    if code.reachable(code.timed) & (code.reachable(code.returned) | in_contexts):
+        return _CAPTURED
+    if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
+        return _SHARED
+    messages = code.sent
+    for _ in range(2):  # the arrays of outputs, and of an output's messages
+        messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))
+    changed = code.changed | messages  # any node may change a message itself
+    changed |= {PART} if changed & in_contexts & sent & (messages | {MESSAGE}) else SCALAR
+    places[PART] = sent
+    return _Use(
+        links=frozenset((a, b) for a, b in combinations(places, 2) if places[a] & places[b]),
+        changed=frozenset(name for name in changed if name == PART or name.startswith(KEY)),
+        inspected=frozenset(name for name in code.inspected | sent if name.startswith(KEY)),
+        stored=stored,
+        filled=frozenset(key for key in stored if code.contents[key] - {key}),
+        typed=_TYPED & kinds,
     )
-    shares = aliases | {key for name, _, key in accesses if names.has(name, "msg")}
-    timers = set(map(names.find, _RUNS_LATER.findall(code)))
-    handles = {key for name, _, key in accesses if names.find(name) in timers}
-    shares |= _BYTES if _MAKES_VIEW.search(code) or _SENDS_SLICE.search(code) else set()
-    reads |= _BYTES if _WRITES_BYTES.search(code) else set()
-    handles |= {
-        key for _, verb, key in accesses if verb == "store" and re.search(_COLLECTION, code)
-    }
-    use = _Use(reads, shares, bool(_CHANGES.search(code) or (reads and _COMPARES.search(objects))))
-    if use.changes and _RUNS_LATER.search(code) and _SENDS_ORIGINAL.search(code):
-        use = _Use(_ANY, _ANY, changes=True)  # its closure acts as a context
-    in_timeouts = set(map(names.find, _in_callbacks(code, r"\bsetTimeout")))
-    timed = frozenset(key for name, _, key in accesses if names.find(name) in in_timeouts)
-    use = use._replace(handles=frozenset({*handles, *_STORES_FUNCTION.findall(code)}), timed=timed)
-    if _HAS_BEHAVIOR.search(code):
-        return use, _BEHAVIOR
-    if _SEES_SANDBOX.search(code):
-        return use, _SANDBOX
-    if any(re.match(r"context\.(?:global|flow)\b", name) for name in _properties(source)):
-        return use, _PROPERTY
-    later = _in_callbacks(code) if _SENDS_ORIGINAL.search(code) else ()
-    if any(names.has(name, "msg") for name in later) or _WAITS_AFTER_SENDING.search(code):
-        return use, CAPTURED
-    if gets and re.search(r"\binstanceof\s+(?!Date\b|Buffer\b)", code):
-        return use, _CLASS_TEST
-    if modules and "$store" in code and re.search(_COLLECTION, code):
-        return use, _UNTYPED
-    packages = [name for name, module in modules if module not in FALLBACK_MODULES]
-    is_foreign = any(names.has(name, "msg") for name in (*packages, "URL", "URLSearchParams"))
-    return use, _FOREIGN if is_foreign else None
-
-
-def _global_variables(source: str, code: str) -> set[str]:
-    """Return the undeclared variables that On Start sets, or that the code sets only once."""
-    on_start = _simplified(source.partition(_ON_START)[2])
-    names = {*re.findall(rf"({_NAME})\s*=(?![=>])", on_start), *re.findall(r"typeof\W+(\w+)", code)}
-    assigned = set(re.findall(rf"({_NAME})\s*=(?![=>])", code))
-    return names & assigned - {"msg", *re.findall(r"\b(?:const|let|var)\s+(\w+)", code)}
-
-
-def _in_callbacks(code: str, callee: str = _CALLS_BACK) -> Iterator[str]:
-    """Yield the variables in the arguments of timers, promises and event listeners."""
-    for call in re.finditer(rf"(?:{callee})\s*\(", code):
-        depth = 1
-        for word in re.findall(rf"[()]|{_NAME}", code[call.end() :]):
-            depth += (word == "(") - (word == ")")
-            if not depth:
-                break
-            if word not in _SENDS:
-                yield word
-
-
-def _simplified(source: str) -> str:
-    """Return code without literals, in which context calls are ``$read_KEY`` and ``$store_KEY``."""
-    key = r"""\s*\(\s*(['"`])(\w+)([.\[][^'"`]*)?\1\s*"""
-    get, put = rf"{_SCOPE}\s*\.\s*get", rf"{_SCOPE}\s*\.\s*set"
-    store = r"""(?:,\s*['"]\w+['"]\s*)?"""
-    code = re.sub(rf"{get}{key}{store}\)", lambda m: f"$read_{m[2]}{'.part' * bool(m[3])}", source)
-    code = re.sub(f"{put}{key},", lambda m: f"$store_{m[2]}{'.set' * bool(m[3])}(", code)
-    code = re.sub(put, "$store_.set", _LITERAL.sub(_blank, code))
-    code = re.sub(rf"{_SCOPE}\s*\.\s*keys\s*\(\)", "0", code)
-    return re.sub(rf"{get}\s*\([^()]*\)|{_SCOPE}", "$read_.part", code)
-
-
-def _blank(literal: re.Match[str]) -> str:
-    """Return a placeholder for a comment or literal, with the expressions of a template."""
-    text = literal[0]
-    if text.startswith(("//", "/*")):
-        return " "
-    parts = re.findall(r"\$\{([^{}]*)\}", text) if text[0] == "`" else ()
-    return '""' + "".join(f"+({_LITERAL.sub(_blank, part)})" for part in parts)
-
-
-def _without_operands(code: str, value: str) -> str:
-    """Replace the values that are only calculated with, tested or compared with a constant."""
-    after = rf"\s*(?:[-+*/%<>]|\?(?![.?])|&&|[=!]==?\s*{_CONSTANT})"
-    before = r"[-+*/%<!]|(?<!=)>|[-+*/<>]=|\btypeof\b"
-    code = re.sub(rf"(?!return\b){value}(?={after})", "0", code)
-    code = re.sub(rf"({before})\s*{value}(?![(.\[])", r"\1 0", code)
-    return re.sub(rf"(\+|\bif)\s*\(\s*{value}\s*\)", r"\1(0)", code)
-
-
-def _objects_in(statement: str) -> Iterator[str]:
-    for name in re.findall(_NAME, re.sub(r"(?<=[{,])\s*[\w$]+\s*:", "", statement)):
-        if not _NO_OBJECT.fullmatch(name):
-            yield "msg" if name in _SENDS else name

@@ -245,7 +245,7 @@ def _plain(value: Any, depth: int) -> Any:
     if value is None or isinstance(value, (bool, str, int)):
         return value
     if isinstance(value, float):
-        if "e" in repr(value):
+        if "e" in repr(value) or 2**53 <= abs(value) < math.inf:
             return f"{_MARK}{number_text(value)}{_MARK}"
         return whole(value) if math.isfinite(value) else None
     if isinstance(value, ObjectValue) and value.kind == "date":

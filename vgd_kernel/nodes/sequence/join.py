@@ -5,7 +5,7 @@ from __future__ import annotations
 import dataclasses
 import math
 from collections import deque
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
 from typing import Any, ClassVar, Literal, Self
 
@@ -394,8 +394,8 @@ class Joiner:
         waiting = list(group.waiting)
         group.waiting.clear()
         if refresh := self._ctx.refresh:
-            refresh(group.inputs.values())
-        result = group.result(full=self._full)
+            group.refresh(refresh)
+        result = group.result(full=self._full, is_auto=self._auto)
         parts = group.msg.get("parts")
         if isinstance(parts, Mapping) and "parts" in parts:
             group.msg["parts"] = parts["parts"]
@@ -548,16 +548,25 @@ class Group:
             self.size += 1
         self.items[index] = value
 
-    def result(self, *, full: bool) -> Message:
+    def refresh(self, update: Callable[[Iterable[Message]], None]) -> None:
+        """Update the parts. Copies of the same object become one object."""
+        before = [(msg, *item) for msg in self.inputs.values() for item in msg.items()]
+        update(self.inputs.values())
+        now = {id(value): msg[key] for msg, key, value in before}
+        self.items = [now.get(id(item), item) for item in self.items]
+        for table in (self.values, self.msg):
+            table.update({key: now.get(id(value), value) for key, value in table.items()})
+
+    def result(self, *, full: bool, is_auto: bool) -> Message:
         """Return the message with the joined value. With ``full``, the parts are messages."""
         if full and self.kind != "string":
             self.msg = clone(self.msg)
-        paths.set(self.msg, paths.parse_message_path(self.path), self._value())
+        paths.set(self.msg, paths.parse_message_path(self.path), self._value(is_auto=is_auto))
         return self.msg
 
-    def _value(self) -> Any:
+    def _value(self, *, is_auto: bool) -> Any:
         if self.kind == "object":
-            return in_order(self._defined())
+            return in_order(self.values if is_auto else self._defined())
         if self.kind not in ("string", "buffer"):
             return self._list()
         items = [None if item is UNDEFINED else item for item in self.items]

@@ -74,16 +74,14 @@ const isObject = value => typeof value === 'object' && value !== null;
 
 const markRestored = object => restored.add(object);
 
-/** Whether an object is nothing but its data. `views` has the last view of each buffer. */
+/** Whether an object is nothing but its data. `views` has the dates, and each buffer's last view. */
 function isRestorable(object, views) {
   if (ArrayBuffer.isView(object)) {
-    const [other = object, end] = [
-      views.get(object.buffer),
-      view => view.byteOffset + view.byteLength
-    ];
+    const [other, end] = [views.get(object.buffer), view => view.byteOffset + view.byteLength];
     views.set(object.buffer, object);
-    return other === object || end(other) <= object.byteOffset || end(object) <= other.byteOffset;
+    return !other || end(other) <= object.byteOffset || end(object) <= other.byteOffset;
   }
+  if (types.isDate(object) && views.size === views.set(object).size) return false;
   if (types.isRegExp(object)) return !object.lastIndex && !Object.keys(object).length;
   const keepsKeys = !(types.isDate(object) || types.isSet(object));
   const isData = key => {

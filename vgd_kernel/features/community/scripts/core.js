@@ -68,6 +68,9 @@ const classesOf = ({ Array, Error, Int8Array, Map, Object, RegExp, Set }) => [
   Object.getPrototypeOf(Int8Array)
 ];
 
+/** Only a run's first functions adopt them. In Node-RED, a redeployed one has new classes too. */
+let adoptsRestored = true;
+
 function isInstance(value) {
   if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
   return (
@@ -81,7 +84,7 @@ function speedUpFunctions() {
   vm.createContext = (sandbox, options) => {
     if (!sandbox?.__node__?.linkcall) return createContext(sandbox, options);
     const realm = createContext(vm.constants.DONT_CONTEXTIFY, options);
-    for (const kind of classesOf(realm))
+    for (const kind of adoptsRestored ? classesOf(realm) : [])
       Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
     return Object.assign(realm, sandbox);
   };
@@ -108,7 +111,8 @@ function loader(fromRuntime, { palette }) {
     await require(path.join(folder, 'core', file))(api);
   }
 
-  async function prepare(entry, moduleFolder) {
+  async function prepare(entry, moduleFolder, isRedeployed) {
+    adoptsRestored &&= !isRedeployed;
     await register(entry.type);
     for (const { module: name } of (entry.type === 'function' && entry.libs) || [])
       if (name && !libraries.has(name)) {

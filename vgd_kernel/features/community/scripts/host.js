@@ -178,11 +178,13 @@ async function start() {
 }
 
 /** Return the entries that can start; one unknown type would keep all nodes from starting. */
-async function loadTypes(entries, moduleFolder, failures) {
+async function loadTypes(entries, moduleFolder, isRedeployed, failures) {
   const known = [];
   for (const entry of entries) {
     const { id, type, _vgd } = entry;
-    await prepareCore(entry, moduleFolder).catch(error => (failures[id] = error.message));
+    await prepareCore(entry, moduleFolder, isRedeployed).catch(
+      error => (failures[id] = error.message)
+    );
     if (type !== 'tab' && !registry.get(type))
       failures[id] ??= packages.whyNot(_vgd.package, _vgd.set, type);
     if (!Object.hasOwn(failures, id)) known.push(entry);
@@ -192,11 +194,12 @@ async function loadTypes(entries, moduleFolder, failures) {
 }
 
 /** Run these entries from now on; Node-RED restarts those that differ, and no others. */
-async function deploy(number, entries, credentials, sources, { document, moduleFolder }) {
+async function deploy(number, entries, credentials, sources, surroundings) {
+  const { document, moduleFolder, isRedeployed } = surroundings;
   const failures = {};
   flatFlow.update(entries, document);
   await packages.load(sources, entries, settings);
-  const known = await loadTypes(entries, moduleFolder, failures);
+  const known = await loadTypes(entries, moduleFolder, isRedeployed, failures);
   flushCompileCache?.();
   startErrors.clear();
   startOrder = known.map(entry => entry.id);

@@ -15,13 +15,13 @@ const objectsOf = msg =>
     ([key, value]) => typeof value === 'object' && value && key !== 'req' && key !== 'res'
   );
 
-/** `receivers`: the IDs of the nodes that would get these objects in Node-RED. */
-function remember(msg, receivers) {
+/** The IDs are those of the nodes that would get these objects in Node-RED, or clones of them. */
+function remember(msg, receivers, ofClones) {
   const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
   if (!parts.length) return;
   const size = parts.reduce((sum, part) => sum + part.size, ENTRY_BYTES);
   if (!away.has(msg._msgid)) away.set(msg._msgid, new Set());
-  away.get(msg._msgid).add({ parts, receivers, size });
+  away.get(msg._msgid).add({ parts, receivers, ofClones, size });
   bytes += size;
   for (const [id, entries] of away) {
     if (bytes <= MAX_BYTES) break;
@@ -38,9 +38,12 @@ function find(msg, receiver) {
   const entries = away.get(msg._msgid)?.values().take(MAX_SEARCHED) ?? [];
   let digests, best;
   for (const entry of entries) {
-    if (!entry.receivers.includes(receiver)) continue;
+    if (!entry.ofClones.includes(receiver)) continue;
+    const isClone = !entry.receivers.includes(receiver);
     digests ??= new Map(objectsOf(msg).map(([key, value]) => [key, digestOf(value).digest]));
-    const parts = entry.parts.filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
+    const parts = entry.parts
+      .filter(p => !isClone || Buffer.isBuffer(p.value)) // a clone shares a buffer's memory
+      .filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
     if (!best || parts.length > best.parts.length) best = { entry, parts };
   }
   return best;
@@ -55,15 +58,14 @@ function restore(msg, receiver) {
   if (!away.get(msg._msgid).size) away.delete(msg._msgid);
 }
 
-/** Return, by property, the objects that have changed since a Python node got their copies. */
+/** Return, by property, the objects of which a Python node has copies. */
 function changes(msg, holder) {
   const { entry, parts } = find(msg, holder) ?? {};
   if (!entry) return [];
   away.get(msg._msgid).delete(entry);
   away.get(msg._msgid).add(entry); // an equal message gets the next one
-  const hasChanged = part =>
-    (part.latest = digestOf(part.value).digest) !== digestOf(msg[part.key]).digest;
-  return parts.filter(hasChanged).map(({ key, value }) => [key, value]);
+  for (const part of parts) part.latest = digestOf(part.value).digest;
+  return parts.map(({ key, value }) => [key, value]);
 }
 
 module.exports = { changes, remember, restore };

@@ -49,7 +49,7 @@ function cross(node, notify, call, msg, receiver) {
   try {
     notify(...call, outgoing(msg));
     if (receiver?.wires.some(port => port.length) || receiver?.[WIRED].isRemote === false)
-      originals.remember(msg, routeFrom(receiver));
+      originals.remember(msg, routeFrom(receiver, false), routeFrom(receiver, true));
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
@@ -213,12 +213,12 @@ const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[WIRED]);
 
 /** The IDs of the nodes that get a message itself, up to one in Node.js. Later wires get clones. */
-function routeFrom(node, ids = []) {
+function routeFrom(node, withClones, ids = []) {
   if (!node || ids.includes(node.id)) return ids;
   ids.push(node.id);
-  if (node[WIRED].isRemote && !node[WIRED].clones)
+  if (node[WIRED].isRemote && (withClones || !node[WIRED].clones))
     for (const port of node.wires.keys())
-      routeFrom(wiredNodes.get(firstRunning(node, port))?.node, ids);
+      routeFrom(wiredNodes.get(firstRunning(node, port))?.node, withClones, ids);
   return ids;
 }
 
