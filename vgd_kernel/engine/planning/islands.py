@@ -113,6 +113,9 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     """Return the islands of a run with these services."""
     demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)
     inexact = differences(node.entry for node in plan.nodes.values()) if runtime else {}
+    for id in [id for id, each in inexact.items() if each.cause.startswith("uses the syntax")]:
+        if (config := plan.nodes[id].config) is None or any(config.examine(services.__getitem__)):
+            del inexact[id]  # no engine can run it
     warnings = [
         _warning(node, *loss)
         for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
