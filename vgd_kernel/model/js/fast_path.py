@@ -43,7 +43,7 @@ _INTERPRETED = Difference(
 )
 _CONVERTED = Difference(
     "may convert, sort or evaluate the values of a JavaScript function",
-    "undefined, NaN and holes in arrays may give another result",
+    "undefined, NaN, holes in arrays or emoji may give another result",
 )
 _EMULATED = "it runs in an emulation, where that may give another result"
 _CODES = ("func", "initialize", "finalize")
@@ -59,9 +59,10 @@ _EXACT = frozenset({
     "batch", "change", "inject", "join", "json", "range", "rbe", "split", "switch", "template",
     "trigger",
 })  # fmt: skip
+_EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
 _NAMES_CONTEXT = re.compile(
-    r"^(?:flow|global)$|\$(?:flow|global)Context|\{[\s{&#^]*(?:flow|global)"
+    r"^(?:env|flow|global)$|\$(?:flow|global)Context|\{[\s{&#^]*(?:flow|global)"
 )
 _SCOPE = r"(?<![\w$.])(?:context\.)?(?:context|flow|global)"
 _SETS_PROPERTY = re.compile(
@@ -131,10 +132,12 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
 
 
 def _is_exact(entry: Entry) -> bool:
-    is_expression = entry.get("mode") == "reduce" or any(
-        text in ("jsonata", "jsonata_exp") for _, text in texts_in(entry)
+    kind, texts = entry["type"], list(texts_in(entry))
+    is_expression = any(text in _EXPRESSIONS for _, text in texts)
+    sets_index = kind == "change" and any(
+        field == "p" and re.search(r"\[[^'\"]|\.\d", text) for field, text in texts
     )
-    return entry["type"] in _EXACT and (entry["type"] == "inject" or not is_expression)
+    return kind == "inject" or (kind in _EXACT and not is_expression and not sets_index)
 
 
 def _shared_places(use: _Use) -> Objects:

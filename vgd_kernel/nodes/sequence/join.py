@@ -395,7 +395,7 @@ class Joiner:
         group.waiting.clear()
         if refresh := self._ctx.refresh:
             group.refresh(refresh)
-        result = group.result(full=self._full, is_auto=self._auto)
+        result = group.result(full=self._full)
         parts = group.msg.get("parts")
         if isinstance(parts, Mapping) and "parts" in parts:
             group.msg["parts"] = parts["parts"]
@@ -557,16 +557,16 @@ class Group:
         for table in (self.values, self.msg):
             table.update({key: now.get(id(value), value) for key, value in table.items()})
 
-    def result(self, *, full: bool, is_auto: bool) -> Message:
+    def result(self, *, full: bool) -> Message:
         """Return the message with the joined value. With ``full``, the parts are messages."""
         if full and self.kind != "string":
             self.msg = clone(self.msg)
-        paths.set(self.msg, paths.parse_message_path(self.path), self._value(is_auto=is_auto))
+        paths.set(self.msg, paths.parse_message_path(self.path), self._value())
         return self.msg
 
-    def _value(self, *, is_auto: bool) -> Any:
+    def _value(self) -> Any:
         if self.kind == "object":
-            return in_order(self.values if is_auto else self._defined())
+            return in_order(self.values)
         if self.kind not in ("string", "buffer"):
             return self._list()
         items = [None if item is UNDEFINED else item for item in self.items]

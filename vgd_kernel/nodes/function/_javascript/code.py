@@ -94,7 +94,7 @@ class JavaScriptError(FlowError):
 
     def __init__(self, details: Mapping[str, Any]) -> None:
         super().__init__(details["message"])
-        self.code = details.get("code")
+        self.code, self.stack = details.get("code"), details.get("stack", "")
         if "cause" in details:
             self.cause = details["cause"]
 

@@ -117,6 +117,7 @@ const textOf = value =>
         : String(value);
 
 const extras = error => ({
+  ...(typeof error.stack === 'string' ? { stack: error.stack } : {}),
   ...(Object.hasOwn(error, 'code') ? { code: error.code } : {}),
   ...(Object.hasOwn(error, 'cause') ? { cause: pack(error.cause) } : {})
 });
