@@ -136,7 +136,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     if earlier := guarantees.in_node_red - islands.hosted:
         why = "It stays there until the flow is started again, so that its nodes keep their state."
         islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
-    advice = obstacle or "Node-RED's runtime runs only JavaScript without the replicated store."
+    advice = obstacle or "Node-RED's runtime cannot run graph steps, or use the replicated store."
     for id, (cause, effect) in inexact.items():
         is_function = plan.nodes[id].builtin_type == "function"
         if id not in islands.hosted and (obstacle or is_function):
@@ -206,7 +206,8 @@ def find_islands(
     if guarantees.is_confined:
         note = "Its other nodes run in Python, where the sandbox guards them."
         return Islands({id: f"{why} {note}" for id, why in reasons.items()}, frozenset(guests))
-    able = {id: node for id, node in plan.nodes.items() if _can_move(node, guarantees)}
+    steps = {n.entry.get("step") for n in plan.nodes.values() if n.builtin_type == "graph step"}
+    able = {id: n for id, n in plan.nodes.items() if id not in steps and _can_move(n, guarantees)}
     for node in able.values():
         if demand is not None and (why := demand(node.entry)):
             for user in _users(plan, node):

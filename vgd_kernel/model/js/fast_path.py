@@ -35,7 +35,7 @@ _SHARED = Difference(
     "a change to one of them may not reach the other",
 )
 _CAPTURED = Difference(
-    "may use an object in a timer after sending or storing it", "it misses later changes"
+    "may use an object later, after sending or storing it", "it misses later changes"
 )
 _INTERPRETED = Difference(
     "may pass a date, a buffer or an irregular array to a core node",
@@ -144,6 +144,8 @@ def _shared_places(use: _Use) -> Objects:
     """Return the places in which a copy could be told from the original."""
     scalars = SCALAR if KEY in use.filled else use.stored - use.filled - use.changed - {KEY}
     links = [link for link in use.links if scalars.isdisjoint(link)]
+    saved = (use.changed | use.inspected) - use.filled - scalars - {PART}  # by other code
+    links += [(key, other) for key in saved & use.changed for other in saved - {key}]
     places, groups = SCALAR.union(*links), _Groups()
     if KEY in (named := places | use.changed | use.inspected):
         links += [(KEY, key) for key in named - scalars - {PART}]
@@ -271,7 +273,9 @@ def _use_of_code(source: str) -> _Use | Difference:
     if others := sorted(kinds - _PLAIN - _TYPED):
         cause = f"may send or store an object of the type {others[0]}"
         return Difference(cause, "other nodes get a copy, or only its data")
-    if code.reachable(code.timed) & (code.reachable(code.returned) | in_contexts):
+    held = code.reachable(code.timed | code.awaited)
+    is_stored = held & in_contexts or any(name.startswith(KEY) for name in held)
+    if is_stored or code.reachable(code.timed) & code.reachable(code.returned):
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED

@@ -42,6 +42,7 @@ _GLOBAL_SCALAR = re.compile(
     r"(?:Math|Number)\.\w+|node\.(?:id|name|outputCount)|Boolean|Number|String|parse(?:Int|Float)"
 )
 _CLASSES = re.compile(r"Date|Map|Set|RegExp|Array|(?:Range|Type)?Error|\w+\d(?:Clamped)?Array")
+_SLEEP = re.compile(r"new Promise \( (?:\( )?(\w+) (?:\) )?=> setTimeout \( \1 ,")
 _REQUEST_DATA = frozenset({"body", "cookies", "headers", "method", "params", "query"})
 _NO_DATA = frozenset({"__proto__", "buffer", "byteOffset", "constructor", "prototype", "stack"})
 
@@ -117,6 +118,7 @@ class Effects:
         inspected: The objects that it looks into.
         sent: The messages that it sends or returns, and the arrays around them.
         timed: The callbacks of its timers.
+        awaited: The objects that it may hold during an ``await``.
 
     Raises:
         UnprovenError: The code is outside the subset.
@@ -125,12 +127,13 @@ class Effects:
     def __init__(self, source: str) -> None:
         self._tokens = [*_tokens(source), "}", ""]
         code = " ".join(word for word in self._tokens if not _CONSTANT.fullmatch(word))
-        for word in ("this", "class", "instanceof", "async", "await"):  # the clearest reasons
+        for word in ("this", "class", "instanceof", "async"):  # the clearest reasons
             if re.search(rf"(?<!\. )\b{word} (?!:)", code):
                 raise UnprovenError(word)
         self.contents: dict[str, Objects] = defaultdict(frozenset)
         self._variables: dict[str, Objects] = defaultdict(frozenset, msg=frozenset({MESSAGE}))
         self.changed = self.rewritten = self.inspected = self.sent = self.timed = SCALAR
+        self.awaited = SCALAR
         self._declared, self._functions = {"msg"}, [""]
         self._used: dict[str, None] = {}
         self._is_growing = True
@@ -370,10 +373,21 @@ class Effects:
         if self._take("!", "-", "+", "~", "typeof", "void"):
             self._unary()
             return _Operand(SCALAR)
+        if self._take("await"):
+            return _Operand(self._await())
         operand = self._primary()
         while self._peek() in (".", "?.", "[", "(", "`"):
             operand = self._access(operand.value)
         return _Operand(self._assign(operand, SCALAR)) if self._take("++", "--") else operand
+
+    def _await(self) -> Objects:
+        self.awaited = SCALAR.union(*self._variables.values())
+        if not (sleep := _SLEEP.match(" ".join(self._tokens[self._at : self._at + 12]))):
+            return self._unary().value
+        self._at += len(sleep[0].split())
+        self._list(")")
+        self._expect(")")
+        return SCALAR
 
     def _access(self, value: Objects) -> _Operand:
         owner = self._peek(-1)

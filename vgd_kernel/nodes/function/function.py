@@ -68,7 +68,7 @@ class Function(Node):
     **On start** runs once before the first message. **On stop** runs when the node is stopped.
 
     JavaScript runs in an isolated V8 engine if that is known to give Node-RED's result, and
-    otherwise in Node-RED's runtime, such as with `await`, classes or shared objects. If you add
+    otherwise in Node-RED's runtime, such as with promises, classes or shared objects. If you add
     **Modules** (Node.js built-ins, or npm packages installed with the palette manager or next to
     the flows), it runs in Node.js, restricted by the `code_files` and `code_network` settings.
     Without Node.js, the common parts of `crypto`, `path`, `os`, `querystring`, `url`, `events`,

@@ -107,7 +107,7 @@ def test_branches_of_any_length_meet_once_with_the_changes_of_all():
     assert msg["branches"]["a"] == {"base": 0, "a": 1}
 
 
-@pytest.mark.starts("node", "sh")
+@pytest.mark.starts("sh")
 def test_ordinary_nodes_are_steps():
     flow = Drawing()
     fresh = "import asyncio\nawait asyncio.sleep(0)\nnode.send({'payload': msg['payload']})"
