@@ -24,10 +24,10 @@ from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.config import ContextSettings
-from vgd_kernel.services.flows.config import FlowSettings
+from vgd_kernel.services.flows import FlowSettings
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.nodejs.config import NodeJsSettings
-from vgd_kernel.services.rights.config import RightsSettings
+from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.services.store.config import StoreSettings

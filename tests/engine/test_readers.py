@@ -4,7 +4,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from vgd_kernel.engine.planning.readers import Readers
+from vgd_kernel.engine.planning.compile import Readers
 from vgd_kernel.model import FlowDocument
 
 TAB = {"id": "tab", "type": "tab", "label": ""}

@@ -26,13 +26,11 @@ from vgd_kernel.features.healing.service import Healing
 from vgd_kernel.features.healing.store import HealingTables
 from vgd_kernel.features.history.job_runs import JobHistories
 from vgd_kernel.features.history.messages import MessageHistory
+from vgd_kernel.features.jobs.approvals import ApprovalTable
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.features.jobs.store.approvals import ApprovalTable
-from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.store.triggers import JobFileTable, JobMessageTable
+from vgd_kernel.features.jobs.store.jobs import JobFileTable, JobMessageTable, JobTable
+from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
 from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.upgrades.service import Upgrades
 from vgd_kernel.model import installed

@@ -42,9 +42,9 @@ from vgd_kernel import Flow
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.assistants import tools
 from vgd_kernel.features.hub.folder import TOKENS
-from vgd_kernel.features.kubernetes.operator.deployer import Deployer
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.platform import Platform
+from vgd_kernel.features.kubernetes.operator.reconciler import Deployer
 from vgd_kernel.features.kubernetes.operator.spec import read_spec
 from vgd_kernel.model.rights import ROLES
 

@@ -53,7 +53,7 @@ SERVICE_LIMITS = (
     "vgd_kernel.features.deployments.link.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.heartbeat.CONNECT_LIMIT_S",
     "vgd_kernel.features.deployments.trust.SEND_LIMIT_S",
-    "vgd_kernel.features.devices.clones.ANSWER_S",
+    "vgd_kernel.features.devices.service.ANSWER_S",
     "vgd_kernel.services.confinement.confined_node.STOP_S",
     "vgd_kernel.services.javascript.direct._END_S",
     "vgd_kernel.features.edge.tables.statements.LIMIT_S",

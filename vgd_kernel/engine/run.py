@@ -40,15 +40,13 @@ from vgd_kernel.engine.lifecycle.python_environment import open_installation
 from vgd_kernel.engine.lifecycle.repairs import Repairs
 from vgd_kernel.engine.lifecycle.shutdown import close_nodes
 from vgd_kernel.engine.lifecycle.starter import Starter
-from vgd_kernel.engine.measurement.accounting import FlowAccount, account
 from vgd_kernel.engine.measurement.counters import CounterTracker, NodeCounters
 from vgd_kernel.engine.measurement.meter import Meter
-from vgd_kernel.engine.measurement.metrics import Metrics, NodeMetrics
-from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
+from vgd_kernel.engine.measurement.metrics import FlowAccount, Metrics, NodeMetrics, account
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, Readers, compile_flow
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.engine.planning.islands import TabEngine
 from vgd_kernel.engine.planning.order import OrderAnalysis
-from vgd_kernel.engine.planning.readers import Readers
 from vgd_kernel.engine.reporting.reports import Observer, OnError, Reports
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.reporting.tracer import Tracer

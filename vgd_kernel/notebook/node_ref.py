@@ -15,7 +15,7 @@ from vgd_kernel.model.builder.core_sugar import SUGAR
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
+from vgd_kernel.model.checks.ignored_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import entry_name, mention

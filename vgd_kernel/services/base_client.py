@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import datetime
+import json
 import logging
 import os
 import time
@@ -10,14 +12,15 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any, Self
 from urllib.parse import quote
+from zoneinfo import ZoneInfo
 
 import httpx
 
-from vgd_kernel.model.errors import ServerError
+from vgd_kernel.model.builder.symbols import NodeId
+from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
-from vgd_kernel.services.request_values import request_value
 from vgd_kernel.services.server_discovery import (
     LocalServer,
     ServerPlace,
@@ -43,6 +46,50 @@ Json = dict[str, Any]
 
 
 logger = logging.getLogger(__name__)
+
+
+class RequestValueError(FlowError, TypeError):
+    """A value has no JSON form."""
+
+
+def request_value(value: Any) -> Any:
+    """Return a value as JSON data: durations in seconds, dates in ISO 8601, zones by name.
+
+    Raises:
+        RequestValueError: It contains a value that has no JSON form.
+    """
+    return json.loads(json.dumps(value, default=_converted))
+
+
+def environment_strings(environment: Mapping[str, Any] | None) -> dict[str, Any]:
+    """Return environment variables with numbers, booleans, dates and paths as strings."""
+    return {
+        name: json.dumps(value) if isinstance(value, int | float) else value
+        for name, value in request_value(environment or {}).items()
+    }
+
+
+def _converted(value: Any) -> Any:
+    match value:
+        case datetime.timedelta():
+            return value.total_seconds()
+        case datetime.date() | datetime.time():
+            return value.isoformat() if value == value else None  # pandas.NaT is missing
+        case ZoneInfo() | datetime.timezone():
+            return str(value)
+        case os.PathLike():
+            return os.fspath(value)
+        case NodeId():
+            return value.id
+        case Mapping():
+            return dict(value)
+    is_numpy = type(value).__module__ == "numpy" and hasattr(value, "dtype")
+    if is_numpy and value.dtype.kind in "biufU":  # tolist() may turn times into nanoseconds
+        return value.tolist()
+    raise RequestValueError(
+        f"Cannot send a value of type {type(value).__name__} to the server. Convert it to strings, "
+        'numbers, lists or dicts; for a DataFrame, use to_dict("records").'
+    )
 
 
 class BaseClient:

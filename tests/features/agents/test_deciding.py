@@ -5,8 +5,7 @@ from __future__ import annotations
 import pytest
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.routing.retries import Retries
-from vgd_kernel.features.agents.routing.statuses import status_failure
+from vgd_kernel.features.agents.routing.retries import Retries, status_failure
 from vgd_kernel.model.runtime.circuits import Breaker, BreakerPolicy
 
 

@@ -16,7 +16,7 @@ from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
-from vgd_kernel.services.inspection.contexts import context_questions
+from vgd_kernel.services.inspection.running import context_questions
 
 pytestmark = pytest.mark.integration
 

@@ -17,7 +17,6 @@ from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-from vgd_kernel.features.devices import clones
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
@@ -189,7 +188,7 @@ async def test_a_clone_is_refused_whichever_connects_first(fleet):
 
 
 async def test_a_device_that_returns_before_its_loss_is_noticed_is_no_clone(fleet, monkeypatch):
-    monkeypatch.setattr(clones, "ANSWER_S", 0.1)
+    monkeypatch.setattr("vgd_kernel.features.devices.service.ANSWER_S", 0.1)
     stale = fleet.devices.link("a")
     monkeypatch.setattr(stale.device.multiplexer, "on_ping", list)
     monkeypatch.setattr(stale._channel, "write", lambda data: None)  # as after a power cut

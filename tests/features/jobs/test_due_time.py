@@ -7,8 +7,7 @@ import pytest
 
 from vgd_kernel.features.jobs.backfill import plan
 from vgd_kernel.features.jobs.decisions import Limits, decide_due
-from vgd_kernel.features.jobs.errors import FieldError
-from vgd_kernel.features.jobs.model import Job, JobRun
+from vgd_kernel.features.jobs.model import FieldError, Job, JobRun
 from vgd_kernel.features.jobs.running.due_time import due_source, due_value
 from vgd_kernel.features.jobs.running.notebook_parameters import notebook_parameters
 from vgd_kernel.features.jobs.settings import ScheduleSettings

@@ -6,8 +6,8 @@ import pytest
 from waiting import until
 from watchfiles import Change
 
-from vgd_kernel.features.jobs import file_events
-from vgd_kernel.features.jobs.file_events import FileEvents, concerns, place_of
+from vgd_kernel.features.jobs import file_trigger
+from vgd_kernel.features.jobs.file_trigger import FileEvents, concerns, place_of
 
 
 @pytest.mark.parametrize(
@@ -86,7 +86,7 @@ async def test_the_system_tells_who_waits_for_files_and_nobody_else(tmp_path):
 
 @pytest.mark.asyncio
 async def test_where_others_may_change_files_nothing_is_ever_quiet(tmp_path, monkeypatch, caplog):
-    monkeypatch.setattr(file_events, "LOCAL", frozenset())
+    monkeypatch.setattr(file_trigger, "LOCAL", frozenset())
     caplog.set_level("INFO")
     events = FileEvents(lambda: None)
     events.follow({"job": place_of(tmp_path, "*.csv")})
@@ -104,7 +104,7 @@ async def test_with_more_folders_than_the_system_watches_nothing_is_ever_quiet(
             raise OSError("OS file watch limit reached.")
         yield set()
 
-    monkeypatch.setattr(file_events, "watch", watch)
+    monkeypatch.setattr(file_trigger, "watch", watch)
     caplog.set_level("INFO")
     events = FileEvents(lambda: None)
     events.follow({"job": place_of(tmp_path, "**/*.csv")})

@@ -9,7 +9,7 @@ from waiting import until, until_value
 from vgd_kernel.features.jobs.file_trigger import Scan, pause_s, scan_files, settled
 from vgd_kernel.features.jobs.running.written import PROGRAM, WRITTEN
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.triggers import JobFileTable
+from vgd_kernel.features.jobs.store.jobs import JobFileTable
 
 WAITING = {
     "target": "report.ipynb",

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-from vgd_kernel.features.jobs.errors import FieldError
+from vgd_kernel.features.jobs.model import FieldError
 from vgd_kernel.features.jobs.validation import JobValidator, read_job
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore

@@ -8,7 +8,7 @@ from vgd_kernel.features.jobs.execution import MOVED
 from vgd_kernel.features.jobs.file_trigger import scan_files
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import refuse_empty
-from vgd_kernel.features.jobs.store.triggers import JobFileTable
+from vgd_kernel.features.jobs.store.jobs import JobFileTable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.moves import Move

@@ -11,8 +11,7 @@ from servers import run_platform
 from vgd_server.viewers import Mask
 
 from vgd_kernel import secret
-from vgd_kernel.features.jobs.errors import FieldError
-from vgd_kernel.features.jobs.model import JobRun
+from vgd_kernel.features.jobs.model import FieldError, JobRun
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.running.masking import masked
 from vgd_kernel.features.jobs.running.notebook_process import _at_line, _line

@@ -13,8 +13,7 @@ from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.store import Store
 

@@ -13,16 +13,14 @@ from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_outp
 from pypdf import PdfReader
 
 from vgd_kernel.features.jobs import report_attachments
-from vgd_kernel.features.jobs.errors import FieldError
-from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notify
+from vgd_kernel.features.jobs.model import FieldError, Job, JobRun, Keep, Notify
 from vgd_kernel.features.jobs.notifier import Notifier, notices
 from vgd_kernel.features.jobs.report_attachments import attach_report
 from vgd_kernel.features.jobs.run_page import PLOTLY, notebook_page
 from vgd_kernel.features.jobs.run_report import RunReport
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
 from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.features.tables import pdf
 from vgd_kernel.services.store import Store

@@ -8,9 +8,8 @@ from types import SimpleNamespace
 import pytest
 from waiting import until
 
-from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import MAX_RESTARTS, STOPPED
-from vgd_kernel.features.jobs.model import run_remarks
+from vgd_kernel.features.jobs.model import FieldError, UnknownJobError, run_remarks
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import FlowError
 

@@ -7,10 +7,9 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.monitoring.collector import Collector
-from vgd_kernel.services.telemetry.exposition import expose
 from vgd_kernel.services.telemetry.metrics import METRICS, metric_of
 from vgd_kernel.services.telemetry.readings import read_process
-from vgd_kernel.services.telemetry.snapshot import Differences, Sample, quantile
+from vgd_kernel.services.telemetry.snapshot import Differences, Sample, expose, quantile
 
 
 def flow(label):

@@ -101,7 +101,7 @@ return msg"""
 
 
 async def test_two_confined_nodes_lose_no_update_of_a_context(monkeypatch) -> None:
-    monkeypatch.setattr("vgd_kernel.services.confinement.context_lock.MAX_HOLD_S", 600)
+    monkeypatch.setattr("vgd_kernel.services.confinement.confined_node.MAX_HOLD_S", 600)
     code = "flow.set('n', flow.get('n', 0) + 1)\nreturn {'payload': flow.get('n')}"
     async with running(SANDBOX, python(code, "a"), python(code, "b")) as flow:
         assert sorted(await flow.send(*range(100), to=("a", "b"))) == [*range(1, 201)]

@@ -11,8 +11,7 @@ from vgd_kernel.app import start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.features.history.debugging import debug_pins
-from vgd_kernel.features.history.views import compare
+from vgd_kernel.features.history.views import compare, debug_pins
 from vgd_kernel.features.jobs.run_history import writer as writer_module
 from vgd_kernel.features.jobs.run_history.retry import Retry, RetryError
 from vgd_kernel.features.jobs.run_history.stored import StoredRun

@@ -14,7 +14,7 @@ from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.replica import Replica
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.revisions import store as revisions
+from vgd_kernel.services import revisions
 from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.store.migrations import MIGRATIONS

@@ -8,8 +8,7 @@ from typing import Any
 from docs.docstrings import field_docs, items, split
 from docs.tables import anchor, code, table
 
-from vgd_kernel.engine.measurement.accounting import FlowAccount
-from vgd_kernel.engine.measurement.metrics import NodeMetrics, PortMetrics
+from vgd_kernel.engine.measurement.metrics import FlowAccount, NodeMetrics, PortMetrics
 from vgd_kernel.features.deployments.vitals import Vitals
 from vgd_kernel.model.rights import PERMISSIONS, ROLES
 from vgd_kernel.services.telemetry.metrics import METRICS as SERIES

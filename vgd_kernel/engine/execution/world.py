@@ -18,9 +18,8 @@ from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.delivery.links import Links
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.shared_state import SharedRunState
-from vgd_kernel.engine.planning.compile import Plan
+from vgd_kernel.engine.planning.compile import Plan, Readers
 from vgd_kernel.engine.planning.order import OrderAnalysis
-from vgd_kernel.engine.planning.readers import Readers
 from vgd_kernel.engine.reporting.reports import Reports
 from vgd_kernel.engine.scheduling.activity import Activity
 from vgd_kernel.engine.scheduling.clock import Clock

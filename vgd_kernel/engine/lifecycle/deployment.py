@@ -19,6 +19,7 @@ from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.planning.compile import (
     NodePlan,
     Plan,
+    Readers,
     compile_flow,
     flow_policy,
     is_stale,
@@ -33,7 +34,6 @@ from vgd_kernel.engine.planning.differences import (
     other_entries,
 )
 from vgd_kernel.engine.planning.order import OrderAnalysis
-from vgd_kernel.engine.planning.readers import Readers
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.checks.validation import refuse

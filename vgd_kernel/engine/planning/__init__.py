@@ -2,5 +2,5 @@
 
 - `compile`: the plan. `environment`: its environment variables. `differences`: what a deployment
   restarts.
-- `order`, `readers`: which shortcuts are safe. `islands`: which tabs run in Node-RED.
+- `order`, `compile.Readers`: which shortcuts are safe. `islands`: which tabs run in Node-RED.
 """

@@ -201,7 +201,7 @@ class Port:
         self.share(())
 
     def share(self, reads: Sequence[bool]) -> None:
-        """Send one shared clone to all read-only receivers except the first (`readers`).
+        """Send one shared clone to all read-only receivers except the first (`Readers`).
 
         ``reads`` has a flag for each wire after the first; empty means that none is read-only.
         """

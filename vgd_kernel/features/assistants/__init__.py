@@ -5,7 +5,7 @@ acceptance merges it into the flow. All that a model reads about a draft passes 
 
 - `flow_tools`: the tools that both have. `prompts`: the Assistant's prompts.
 - `conversation`: runs an *agent* node with these tools, and has it repair what the check finds.
-- `observations`: the columns, types and errors of nodes.
+- `notebook.assistant`: describes the columns, types and errors of nodes to the model.
 - `tools`: the MCP server. Each tool calls the REST API with the user's token and permissions.
 - `notebook.python_flows`: lets an MCP client write a flow in Python, which a job executes.
 - `routes`: relays the tools for an open flow to its page, which asks its kernel (`notebook`).

@@ -6,8 +6,8 @@ then renames them, so it happens completely or not at all.
 
 - Backing up: `contents` and `file_walk` select files, and `writer` copies them into the archive.
   `command` starts the process, `plans` schedules it, and `hub_periodic_task` follows a hub's plan.
-- Restoring: `reader` validates the archive, `targets` checks the destinations, and `restore` and
-  `staging` put it in place.
+- Restoring: `reader` validates the archive, `targets` checks the destinations, and `restore` puts
+  it in place.
 - The format: `manifest`, `compression` and `encryption`.
 """
 

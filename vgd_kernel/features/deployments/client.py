@@ -15,8 +15,7 @@ from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.telemetry.faults import SOURCES_S, shown
 from vgd_kernel.model.units.times import Duration, to_seconds
-from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
-from vgd_kernel.services.request_values import environment_strings
+from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, environment_strings, url_path
 
 if TYPE_CHECKING:  # listing deployments needs neither the node API nor the engine
     from vgd_kernel.engine.planning.differences import DeployKind

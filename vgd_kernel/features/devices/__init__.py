@@ -5,7 +5,6 @@ were set on the server replace the device's own. The list costs no traffic, beca
 from heartbeats and from the snapshots of the metrics collector.
 
 - `service`: `Devices`, the entry point, and its table. `record`: a device's stored state (pure).
-- `clones`: distinguishes a clone from a machine that has rebooted or moved, and stops it.
 - `metrics`: the inputs of the rules ``VgdDeviceOffline`` and ``VgdDeviceCloned``.
 - `worker_part`: the device's side.
 """

@@ -18,13 +18,12 @@ from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
-from vgd_kernel.features.devices import clones
-from vgd_kernel.features.devices.record import DeviceRecord, is_standalone, shares_identity
-from vgd_kernel.model.errors import PeerError, PlatformError
+from vgd_kernel.features.devices.record import REMEDY, DeviceRecord, is_standalone, shares_identity
+from vgd_kernel.model.errors import PeerError, PlatformError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.sqlite import Database
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.authority import Authority
@@ -42,6 +41,14 @@ _DISK, _DISK_LIMIT = "vgd_worker_disk_bytes", "vgd_worker_disk_limit_bytes"
 _OUTBOX = "vgd_worker_outbox_messages"
 
 logger = logging.getLogger(__name__)
+
+
+ANSWER_S = 5.0
+"""The ping timeout for the earlier link if the fingerprints match. A different machine must wait
+until that link is lost."""
+
+DISMISSAL_S = 20.0
+"""Time for a clone to confirm that it stops."""
 
 
 class DeviceTable:
@@ -230,7 +237,7 @@ class Devices:
             return True
         async with self._screening[card.name]:
             if await self._is_clone(link):
-                await clones.refuse(link, self._report_clone(link).source)
+                await refuse(link, self._report_clone(link).source)
                 if card.fingerprint:  # a clone on an older release keeps reconnecting
                     self._tasks.spawn(self._reclaim_wires(card.name))
                 return False
@@ -254,11 +261,11 @@ class Devices:
         for rival in self._open_links(card.name):
             if rival.card.token == card.token or not shares_identity(card, rival.card):
                 continue
-            if not await clones.is_alive(rival, card):
+            if not await is_alive(rival, card):
                 rival.abort()
             elif record.outranks(card, rival.card):
                 self._report_clone(rival)
-                await clones.evict(rival, _source(link))
+                await evict(rival, _source(link))
                 self._tasks.spawn(self._reclaim_wires(card.name))
             else:
                 return True
@@ -266,7 +273,7 @@ class Devices:
 
     async def _reclaim_wires(self, name: str) -> None:
         """Reopen the wires that a clone took over; repeat, since its frames may arrive late."""
-        for delay_s in (0.0, clones.DISMISSAL_S):
+        for delay_s in (0.0, DISMISSAL_S):
             await asyncio.sleep(delay_s)
             for link in self._open_links(name):
                 link.notify("reopen-wires")
@@ -415,3 +422,55 @@ def _revoke(authority: Authority, name: str) -> None:
     with contextlib.suppress(PeerError):  # it has no valid certificate left
         authority.revoke(name)
     authority.wait_until_shared()
+
+
+async def is_alive(link: Link, newcomer: WorkerCard) -> bool:
+    """Return whether the process behind an earlier link is still running.
+
+    A clone and a device that has rebooted or moved both appear as a second link with the same key.
+    A clone is proven only if the first link still responds. Fingerprints merely identify which
+    machine is the original.
+    """
+    while not link.is_lost:
+        try:
+            async with awake_timeout(ANSWER_S if _looks_alike(link, newcomer) else DISMISSAL_S):
+                await link.request("ping")
+        except (TimeoutError, WorkerLostError):
+            if _looks_alike(link, newcomer):
+                return False
+        except VgdError:  # an older worker answers that it does not know the request
+            return True
+        else:
+            return True
+    return False
+
+
+def _looks_alike(link: Link, newcomer: WorkerCard) -> bool:
+    return link.card.fingerprint == newcomer.fingerprint and not link.is_busy
+
+
+async def evict(link: Link, original_source: str) -> None:
+    """Stop a clone whose link is in use."""
+    reason = (
+        f"This worker is a clone: the identity of {link.card.name} belongs to another worker, at "
+        f"{original_source}. Its disk was copied, or it was started twice. {REMEDY}"
+    )
+    link.doom = "it is a clone"
+    try:
+        with contextlib.suppress(TimeoutError):
+            async with awake_timeout(DISMISSAL_S):
+                await link.request("clone", reason=reason)
+    except VgdError:
+        if link.device is not None:
+            link.device.report_refusal(reason)
+    finally:
+        link.abort()
+
+
+async def refuse(link: Link, original_source: str) -> None:
+    """Stop a clone whose link has just been opened."""
+    reading = asyncio.ensure_future(link.run(lambda push: None, silent_after_s=DISMISSAL_S))
+    try:
+        await evict(link, original_source)
+    finally:
+        await cancel_and_wait(reading, ignore_errors=True)

@@ -13,10 +13,9 @@ from vgd_server.base import Body, BodyError, VGDHandler
 
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.history import views
-from vgd_kernel.features.history.debugging import debug_pins
 from vgd_kernel.features.history.job_runs import LATEST, JobHistories, read_source
 from vgd_kernel.features.history.messages import MessageHistory
-from vgd_kernel.features.history.views import compare
+from vgd_kernel.features.history.views import compare, debug_pins
 from vgd_kernel.features.jobs.run_history.graph import storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.run_history.values import HistoryError

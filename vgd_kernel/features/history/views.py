@@ -1,4 +1,4 @@
-"""Views of a stored run or message: its flow, a node's data, and a comparison with another."""
+"""Views of a stored run or message: its flow, a node's data, a comparison, and debug pins."""
 
 from __future__ import annotations
 
@@ -9,12 +9,17 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.features.jobs.run_history.graph import Graph
-from vgd_kernel.features.jobs.run_history.stored import StoredRun
+from vgd_kernel.features.jobs.run_history.records import SMALL_BYTES
+from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole
 from vgd_kernel.features.jobs.run_history.values import encode
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.inspection.node_data import DataQuestions, NodeData
 from vgd_kernel.services.inspection.questions import Questions
+from vgd_kernel.services.inspection.snapshots import Snapshot
+from vgd_kernel.services.pins import write_pin
 
 Json = dict[str, Any]
 
@@ -142,3 +147,127 @@ def _changes(one: Json, other: Json) -> list[str]:
             if old.get(name, new[name]) != new[name]
         ]
     return changes
+
+
+def debug_pins(
+    stored: StoredRun, document: FlowDocument, registry: Registry, node: str = ""
+) -> dict[str, Any]:
+    """Return the ``pins`` by node id, the ``node`` to look at, and a ``note`` for the user.
+
+    The pinned nodes are those that brought data into the run: the nearest ones before the node
+    that are not pure. The steps between stay live, so that they can be edited.
+
+    Args:
+        document: The flow as it is now.
+        node: The node to debug; by default the one that failed, or else the whole flow.
+    """
+    focus = stored.find(node) if node else next(iter(stored.broken()), "")
+    pins = _Pins(stored, document, registry)
+    graph = pins.graph
+    if focus:
+        pins.feed(focus, {focus})
+        # other branches may meet this one later
+        later = set(graph.downstream([focus]))
+        for id in later - {focus}:
+            pins.feed(id, set(later))
+    else:
+        for id in graph.nodes:
+            if pins.brings_data(id):
+                pins.pin(id)
+    names = ", ".join(f'"{graph.name(id)}"' for id in pins.pins)
+    note = f"Pinned the output of {names} from that run. Run the flow, and unpin when you are done."
+    if not pins.pins:
+        note = "Nothing was pinned, because no stored output leads to this node."
+    if pins.samples:
+        partial = ", ".join(f'"{graph.name(id)}"' for id in pins.samples)
+        note += f" The pin of {partial} is only a sample, so results will differ from a full run."
+    return {"node": focus, "pins": pins.pins, "note": note, "is_sample": bool(pins.samples)}
+
+
+class _Pins:
+    def __init__(self, stored: StoredRun, document: FlowDocument, registry: Registry) -> None:
+        self._stored, self._document = stored, document
+        self.graph = Graph(stored.index["flow"], registry)
+        self.pins: dict[str, Any] = {}
+        self.samples: list[str] = []
+
+    def brings_data(self, id: str) -> bool:
+        """Return whether a node is a source, or reads from outside the flow."""
+        config = self.graph.config(id)
+        if config is None or len(self.graph.downstream([id])) == 1:
+            return False
+        is_reader = config.spec.reaches != "nothing" and self._node(id).get("received", 0) <= 1
+        return is_reader or (not self.graph.incoming[id] and not config.spec.hears)
+
+    def _node(self, id: str) -> dict[str, Any]:
+        return self._stored.nodes.get(id, {})
+
+    def _is_whole(self, id: str) -> bool:
+        return all(map(is_whole, self._node(id).get("outputs", ())))
+
+    def _origins(self, id: str, seen: set[str]) -> list[str] | None:
+        """Return the nodes whose pins reproduce a node's output exactly, or None."""
+        if id in seen or not any(self._node(id).get("sent", ())):
+            return []
+        wires, origins = self.graph.incoming[id], []
+        if wires and (self.graph.is_pure(id) or id not in self._document):
+            earlier = [self._origins(sender, seen | {id}) for sender, _ in wires]
+            if all(each is not None for each in earlier):
+                origins = [origin for each in earlier for origin in each or ()]
+        is_pinnable = id in self._document and self._node(id)["received"] <= 1
+        return origins or ([id] if is_pinnable and self._is_whole(id) else None)
+
+    def feed(self, id: str, seen: set[str]) -> None:
+        """Pin what leads to a node, apart from the nodes in ``seen``."""
+        wires = [wire for wire in self.graph.incoming.get(id, ()) if wire[0] not in seen]
+        for sender, port in wires:
+            origins = self._origins(sender, seen)
+            if origins and all(self.pin(origin, allow_sample=False) for origin in origins):
+                continue
+            received = self._stored.inputs(id) if id in self._stored.nodes else []
+            failed = self._stored.messages(self._node(id)["failed"]) if received else []
+            own = [
+                (facts, msg)
+                for facts, msg in failed or received
+                if facts["sender"] == sender or (not facts["sender"] and len(wires) == 1)
+            ]
+            if own:
+                outputs = [[msg for _, msg in own if n == port] for n in range(port + 1)]
+                is_sample = any(facts["omitted"] for facts, _ in own)
+                is_sample |= len(own) < self._node(id)["received"] and len(wires) == 1
+                self._write(sender, outputs, is_sample=is_sample, allow_sample=True)
+
+    def pin(self, id: str, *, allow_sample: bool = True) -> bool:
+        """Pin the stored output of a node; return whether that was possible."""
+        sides = self._node(id).get("outputs", ())
+        outputs = [[msg for _, msg in self._stored.messages(side)] for side in sides]
+        is_sample = not self._is_whole(id)
+        return any(outputs) and self._write(
+            id, outputs, is_sample=is_sample, allow_sample=allow_sample
+        )
+
+    def _write(
+        self, id: str, outputs: list[list[Message]], *, is_sample: bool, allow_sample: bool
+    ) -> bool:
+        if id in self.pins or id not in self._document:
+            return id in self.pins
+        used = sum(len(json.dumps(pin)) for pin in self.pins.values())
+        try:
+            self.pins[id] = write_pin(outputs, used_bytes=used)
+        except MessageError:
+            if not allow_sample:
+                return False
+            outputs = [[self._sample(msg) for msg in port[:20]] for port in outputs]
+            self.pins[id], is_sample = write_pin(outputs, used_bytes=used), True
+        self.samples += [id] * is_sample
+        return True
+
+    def _sample(self, msg: Message) -> Message:
+        """Return the beginning of a message; a table also keeps the rows that caused errors."""
+        sample, table = Snapshot(msg, SMALL_BYTES).msg, msg.get("payload")
+        if type(table).__name__ == "DataFrame":
+            errors = (error for node in self._stored.nodes.values() for error in node["errors"])
+            labels = [n - 1 for e in errors for n in e.get("bad_rows", {}).get("numbers", ())]
+            index = table.index  # type: ignore[union-attr]
+            sample["payload"] = table[index.isin(labels) | index.isin(sample["payload"].index)]  # type: ignore[index]
+        return sample

@@ -18,14 +18,13 @@ import json
 import os
 import time
 from collections.abc import AsyncIterator
-from dataclasses import replace
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.running.cache import canvas_changes, local_code
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.store.approvals import Approval, ApprovalTable
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.flow import FlowDocument
@@ -34,8 +33,50 @@ from vgd_kernel.services.moves.notebook_nodes import retarget
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.system.sqlite import Database
 
 _APPROVE = "A user with the jobs:change permission can review and approve it: vgd job approve"
+
+
+@dataclass(frozen=True, slots=True)
+class Approval:
+    """The code that a job may run.
+
+    Attributes:
+        text: Content of its notebook or flow; empty if the file could not be read.
+        uses: Digests of the other code files that it uses, by path below the server's root.
+        by: Who approved it; empty if it was taken as it was.
+        at: When, in seconds since the epoch.
+    """
+
+    text: str
+    uses: dict[str, str]
+    by: str
+    at: float
+
+
+class ApprovalTable:
+    """Reads and writes approvals; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    def get(self, job: str) -> Approval | None:
+        """Return the approval of a job; None if the job follows its file."""
+        rows = self._database.read("SELECT body FROM job_approval WHERE job = ?", (job,))
+        return Approval(**json.loads(rows[0][0])) if rows else None
+
+    def jobs(self) -> list[str]:
+        return [job for (job,) in self._database.read("SELECT job FROM job_approval")]
+
+    def put(self, job: str, approval: Approval | None) -> None:
+        with self._database.transaction() as connection:
+            connection.execute("DELETE FROM job_approval WHERE job = ?", (job,))
+            if approval is not None:
+                connection.execute(
+                    "INSERT INTO job_approval SELECT id, ? FROM scheduled_job WHERE id = ?",
+                    (json.dumps(asdict(approval)), job),
+                )
 
 
 class ApprovalConflictError(FlowError):

@@ -12,9 +12,16 @@ from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
-from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution
-from vgd_kernel.features.jobs.model import ENDED, MAX_BACKFILL_RUNS, Job, JobRun, TimeTrigger
+from vgd_kernel.features.jobs.model import (
+    ENDED,
+    MAX_BACKFILL_RUNS,
+    FieldError,
+    Job,
+    JobRun,
+    TimeTrigger,
+    UnknownJobError,
+)
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import due_between, due_text, read_time
 from vgd_kernel.features.jobs.validation import JobValidator

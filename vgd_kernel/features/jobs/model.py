@@ -6,13 +6,14 @@ API, of ``vgd job --json`` and of the store.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import UTC, datetime
 from typing import Annotated, Any, Literal
 
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, model_serializer
 
 from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.units.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
 
 RunState = Literal["queued", "running", "succeeded", "failed", "cancelled", "skipped"]
@@ -36,6 +37,32 @@ BACKFILL_ACTIONS = {
     "pending": "skip: already queued or running",
 }
 """The actions of a backfill for a due time, with their labels."""
+
+
+class UnknownJobError(FlowError):
+    """A job or a run does not exist."""
+
+    http_status = 404
+
+
+class FieldError(FlowError):
+    """Fields of a job that cannot be used.
+
+    Attributes:
+        problems: Name of each field, and what is wrong with it.
+    """
+
+    def __init__(self, *problems: tuple[str, str]) -> None:
+        super().__init__("; ".join(text for _, text in problems))
+        self.problems: Sequence[tuple[str, str]] = problems
+
+    @property
+    def field(self) -> str:
+        """Name of the first field."""
+        return self.problems[0][0]
+
+    def field_problems(self) -> list[dict[str, str]]:
+        return [{"field": field, "text": text} for field, text in self.problems]
 
 
 class _Part(BaseModel):

@@ -24,7 +24,7 @@ from vgd_kernel.features.jobs.run_page import result_text
 from vgd_kernel.features.jobs.run_report import RunReport, report_url
 from vgd_kernel.features.jobs.running.folder import LOG
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.notices import NoticeTable
+from vgd_kernel.features.jobs.store.runs import NoticeTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 

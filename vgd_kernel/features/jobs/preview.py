@@ -12,8 +12,15 @@ from typing import Any
 
 from cronsim.explain import Expression
 
-from vgd_kernel.features.jobs.errors import FieldError
-from vgd_kernel.features.jobs.model import CronTrigger, Job, JobPlan, JobRun, Trigger, trigger_text
+from vgd_kernel.features.jobs.model import (
+    CronTrigger,
+    FieldError,
+    Job,
+    JobPlan,
+    JobRun,
+    Trigger,
+    trigger_text,
+)
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due

@@ -8,7 +8,6 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.features.jobs.cell_tags import apply_tags
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.patches import defer_iri_grammar
 
@@ -51,6 +50,9 @@ const figure = {figure};
 Plotly.newPlot(document.currentScript.previousElementSibling, figure.data, figure.layout,
   {{responsive: true, displaylogo: false}});
 }}</script>"""
+
+
+_TAG = re.compile(r"(?:remove|hide)[-_ ]?(?:all[-_ ]?|single[-_ ]?)?([a-z]+?)s?")
 
 
 def notebook_page(title: str, notebook: bytes) -> bytes:
@@ -150,3 +152,37 @@ def _page(title: str, body: str, scripts: str = "") -> str:
         '<meta name="viewport" content="width=device-width">'
         f"<title>{html.escape(title)}</title><style>{_STYLE}</style>{scripts}<main>{body}</main>"
     )
+
+
+def apply_tags(notebook: Any) -> None:
+    """Remove what cell tags exclude from a report from an ``nbformat`` notebook, in place.
+
+    Jupyter Book writes ``remove-output`` and ``hide-output``, nbconvert's documentation
+    ``remove_output``. A report may be printed or mailed, so what is hidden is removed too.
+    """
+    cells = []
+    for cell in notebook.cells:
+        parts = _removed(cell)
+        if "cell" in parts or ("input" in parts and cell.cell_type != "code"):
+            continue
+        cells.append(cell)
+        if "input" in parts:
+            cell.source = ""
+            cell.metadata["transient"] = {"remove_source": True}  # nbconvert's templates read it
+        if cell.cell_type == "code":
+            cell.outputs = [
+                output
+                for output in cell.outputs
+                if not parts & {"output", output.get("name")} and "output" not in _removed(output)
+            ]
+    notebook.cells = cells
+
+
+def _removed(item: Mapping[str, Any]) -> set[str]:
+    """Return what the tags of a cell or an output remove: ``cell``, ``input``, ``stdout``, ….
+
+    >>> sorted(_removed({"metadata": {"tags": ["Remove_Input", "hide-outputs", "parameters"]}}))
+    ['input', 'output']
+    """
+    tags = item.get("metadata", {}).get("tags", ())
+    return {match[1] for tag in tags if (match := _TAG.fullmatch(str(tag).strip().lower()))}

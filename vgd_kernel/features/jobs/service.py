@@ -17,22 +17,28 @@ from vgd_kernel.features.jobs.backfill import Backfills
 from vgd_kernel.features.jobs.decisions import Limits, overwrite_warning
 from vgd_kernel.features.jobs.delivery import SendToFlow
 from vgd_kernel.features.jobs.due_times import DueTimes
-from vgd_kernel.features.jobs.errors import FieldError, UnknownJobError
 from vgd_kernel.features.jobs.execution import Execution, Leadership
-from vgd_kernel.features.jobs.file_trigger import FileTriggers
+from vgd_kernel.features.jobs.file_trigger import FileTriggers, scan_files
 from vgd_kernel.features.jobs.histories import prepare_retry, remove_histories
 from vgd_kernel.features.jobs.launcher import RunLauncher
-from vgd_kernel.features.jobs.model import Job, JobRun, JobTrigger, Progress, TimeTrigger
-from vgd_kernel.features.jobs.moved_jobs import move_jobs
+from vgd_kernel.features.jobs.model import (
+    FieldError,
+    FileTrigger,
+    Job,
+    JobRun,
+    JobTrigger,
+    Progress,
+    TimeTrigger,
+    UnknownJobError,
+)
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
 from vgd_kernel.features.jobs.running import JobRunner
 from vgd_kernel.features.jobs.running.due_time import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
-from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
-from vgd_kernel.features.jobs.store.notices import NoticeTable
-from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.jobs import DueJob, JobFileTable, JobTable
+from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
 from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.features.jobs.validation import JobValidator, in_its_zone, read_job
@@ -504,3 +510,53 @@ def _refuse_read_only(fields: Mapping[str, Any]) -> None:
     wrong = sorted(READ_ONLY & fields.keys())
     if wrong:
         raise FieldError(*((name, f"The field {name} is read-only. Remove it.") for name in wrong))
+
+
+def move_jobs(store: Store, move: Move, root: Path) -> None:
+    """Update targets, watched paths and runs' files below ``root`` after a move. Blocks."""
+    jobs = {row.job.id: row.job for row in store[JobTable].all()}
+    for job in jobs.values():
+        moved = _moved_job(job, move, root)
+        if moved != job:
+            store[JobTable].change(moved)
+        if isinstance(job.trigger, FileTrigger) and isinstance(moved.trigger, FileTrigger):
+            _move_marks(store, job.id, job.trigger.path, moved.trigger.path, move, root)
+    store[RunTable].rewrite(
+        move.old.name, lambda run: _moved_run(run, jobs.get(run.job), move, root)
+    )
+
+
+def _moved_job(job: Job, move: Move, root: Path) -> Job:
+    changes: dict[str, Any] = {"target": move.apply_below(root, job.target)}
+    if isinstance(job.trigger, FileTrigger):
+        pattern = move.apply_to_pattern(root, job.trigger.path)
+        changes["trigger"] = job.trigger.model_copy(update={"path": pattern})
+    return job.model_copy(update=changes)
+
+
+def _move_marks(store: Store, job: str, before: str, after: str, move: Move, root: Path) -> None:
+    """Carry over which files a job has seen, so that moving them does not start it."""
+    if before != after:
+        seen = store[JobFileTable].get(job, before) or {}
+        marks = {move.apply_below(root, path): mark for path, mark in seen.items()}
+        # the watcher forgets all files if it looks between the move and now
+        store[JobFileTable].put(job, after, marks or scan_files(root, after))
+
+
+def _moved_run(run: JobRun, job: Job | None, move: Move, root: Path) -> JobRun:
+    changes: dict[str, Any] = {
+        "folder": move.apply_below(root, run.folder),
+        "output": move.apply_below(root, run.output),
+        "files": tuple(move.apply_below(root, file) for file in run.files),
+    }
+    if run.state == "queued" and job is not None and isinstance(job.trigger, FileTrigger):
+        name = job.trigger.parameter
+        if isinstance(paths := run.parameters.get(name), list):
+            moved = [_moved_value(path, move) for path in paths]
+            changes["parameters"] = {**run.parameters, name: moved}
+    return run.model_copy(update=changes)
+
+
+def _moved_value(value: Any, move: Move) -> Any:
+    is_moved = isinstance(value, str) and Path(value).is_relative_to(move.old)
+    return str(move.apply(Path(value))) if is_moved else value

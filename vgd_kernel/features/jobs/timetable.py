@@ -7,9 +7,9 @@ from datetime import datetime, tzinfo
 from functools import cache
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
 
-from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import (
     CronTrigger,
+    FieldError,
     IntervalTrigger,
     Job,
     OnceTrigger,

@@ -20,9 +20,8 @@ from pydantic import SecretStr
 
 from vgd_kernel.features.jobs.execution import ClosingError, Execution
 from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
-from vgd_kernel.features.jobs.store.jobs import JobTable
+from vgd_kernel.features.jobs.store.jobs import JobMessageTable, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.features.jobs.store.triggers import JobMessageTable
 from vgd_kernel.model.net.mqtt import (
     MqttClient,
     MqttConnector,

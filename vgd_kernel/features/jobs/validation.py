@@ -13,10 +13,10 @@ from typing import Any
 from pydantic import ValidationError
 
 from vgd_kernel.features.jobs.apprise_urls import PREFIX, Destination, is_apprise_receiver
-from vgd_kernel.features.jobs.errors import FieldError
 from vgd_kernel.features.jobs.model import (
     CronTrigger,
     EventTrigger,
+    FieldError,
     FileTrigger,
     Job,
     Notify,

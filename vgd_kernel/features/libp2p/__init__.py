@@ -2,8 +2,7 @@
 
 js-libp2p is not part of the wheel; ``vgd libp2p install`` installs it from a lock file.
 
-- `model`: the interface for nodes. `service`: locates js-libp2p and creates peers.
-- `peer`: supervises one process, and restores its subscriptions after a restart.
+- `model`: the interface for nodes. `service`: locates js-libp2p and supervises its processes.
 - `identity`: the key and certificate that preserve a peer's identity across restarts.
 """
 

@@ -7,7 +7,7 @@ A server whose term has lapsed renews no worker's lease. A single server starts 
 
 - `member`: runs everything on one server. `membership`: its stored place in the group.
 - `election` (pure) and `campaign`: leader election. `term`: the leader's right to write.
-- `log`, `replica` and `follower`: the transactions, and how followers apply them.
+- `log`, `replica` and `member.Follower`: the transactions, and how followers apply them.
 - `etcd` and `etcd_process`: the client and the process.
 - `file_sync` and `records`: merge the files of secrets and the workers' authority through etcd.
 - `enrollment` and `roster`: joining and leaving. `gate` and `keys`: the TLS port between servers.

@@ -1,4 +1,4 @@
-"""Checks for fields that a node would ignore: unknown ones, and those of another mode."""
+"""Checks for fields that a node would ignore: unknown or misspelled ones, and another mode's."""
 
 from __future__ import annotations
 
@@ -6,10 +6,10 @@ import json
 import re
 from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
+from functools import cache
 
 from vgd_kernel.model.builder.names import snake_case
 from vgd_kernel.model.builder.signatures import signature_of
-from vgd_kernel.model.checks.misspelled_fields import misspelled_fields
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.wiring import listed_places, wires_of
 from vgd_kernel.model.errors import Problem, Severity
@@ -33,6 +33,10 @@ _REMARK = re.compile(r"(?i)^_|^x-|(author|comment|description|label|note|owner|t
 
 _NEAR_MISS = 0.75
 """The minimum similarity of a misspelled name, which `tset` and `test` have."""
+
+
+ALIKE = 0.8
+"""The minimum similarity. `timout` matches `timeout`, but `output` not `outputs2`."""
 
 
 def ignored_fields(
@@ -131,3 +135,30 @@ def _problem(
     action += " Until then, " + ("the node does not run." if stops else "the field is ignored.")
     severity: Severity = "error" if stops else "warning"
     return make_problem(entry, field, seen, expected, action, code="config", severity=severity)
+
+
+def misspelled_fields(cls: type[Node], names: Iterable[str], node: str) -> Iterator[Problem]:
+    """Yield a warning for each misspelled name among the fields of the node with this ID.
+
+    A flow file may have fields that a node type does not know, so an unknown field is not an error.
+    In several thousand Node-RED flows, only typos were this close to a known name.
+    """
+    for name in names:
+        if suggestion := _closest_field(cls, name):
+            yield Problem(
+                severity="warning",
+                node=node,
+                type=cls.spec.type,
+                field=name,
+                seen="This node type has no such field",
+                expected=f'"{suggestion}"',
+                action="Correct the name. Until then, the field is ignored.",
+            )
+
+
+@cache
+def _closest_field(cls: type[Node], name: str) -> str:
+    known = {field.alias or own for own, field in cls.model_fields.items()}
+    if name in known or name in DOCUMENT_FIELDS:
+        return ""
+    return next(iter(get_close_matches(name, known, n=1, cutoff=ALIKE)), "")

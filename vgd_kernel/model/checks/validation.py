@@ -16,14 +16,16 @@ from vgd_kernel.model.builder.names import suggest_types
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
-from vgd_kernel.model.checks.agents import check_agents
-from vgd_kernel.model.checks.configs import check_configs
+from vgd_kernel.model.checks.connections import (
+    check_agents,
+    check_configs,
+    check_links,
+    check_loops,
+    check_steps,
+)
 from vgd_kernel.model.checks.ignored_fields import check_input_orders, ignored_fields
-from vgd_kernel.model.checks.links import check_links
-from vgd_kernel.model.checks.loops import check_loops
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
-from vgd_kernel.model.checks.steps import check_steps
 from vgd_kernel.model.checks.types import check_types
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.distribution.placement import check_placements

@@ -8,13 +8,15 @@ Source: Node-RED, ``flows/Subflow.js`` and ``parseConfig`` in ``flows/util.js``.
 from __future__ import annotations
 
 import copy
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Any
 
-from vgd_kernel.model.document.references import RANDOM_ID, REFERENCES, reference_keys_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import has_role, installed
 
 SUBFLOW_PREFIX = "subflow:"
@@ -27,6 +29,12 @@ MAX_PORTS = 1000
 
 LISTENERS = frozenset({"complete", "catch", "status"})
 """The node types that receive events from the nodes in their scope, without a wire."""
+
+
+REFERENCES = frozenset({"id", "z", "g", "wires", "links", "scope", "nodes", "tools"})
+
+RANDOM_ID = re.compile(r"[0-9a-f]{16}|[0-9a-f]{6,8}\.[0-9a-f]{3,6}")
+"""Such an ID is no ordinary word, so it is a reference wherever it is."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -300,3 +308,13 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
         ),
         code="config" if known else "unknown-type",
     )
+
+
+@lru_cache(maxsize=1024)
+def reference_keys_of(cls: type[Node] | None) -> frozenset[str]:
+    """Return the fields in which a node type names other entries."""
+    from vgd_kernel.model.builder.signatures import signature_of
+
+    parameters = signature_of(cls).parameters.values() if cls else ()
+    kinds = ("config:", "sender", "nodes")
+    return REFERENCES | {each.keys[0] for each in parameters if each.refers_to.startswith(kinds)}

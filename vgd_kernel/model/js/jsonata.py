@@ -7,8 +7,9 @@ expression that names ``msg`` itself is given ``{"msg": message}``, as in Node-R
 from __future__ import annotations
 
 import ctypes
+import json
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import cache, lru_cache, partial
@@ -22,13 +23,15 @@ import msgspec
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.jsonata_contexts import selection, with_selections
 from vgd_kernel.model.js.jsonata_errors import jsonata_error, locate_error
 from vgd_kernel.model.js.jsonata_reference import ReferenceExpression
 from vgd_kernel.model.js.jsonata_rewriting import (
+    Token,
     register_functions,
     register_patterns,
+    replaced,
     rewritten,
+    tokens,
     with_numerals,
     with_patterns,
     wrong_range,
@@ -38,6 +41,7 @@ from vgd_kernel.model.js.moments import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.python.libraries import load_on_lasting_thread
+from vgd_kernel.model.values.paths import child_path
 from vgd_kernel.model.values.table_values import native_value
 
 TIMEOUT_MS = 5_000
@@ -63,6 +67,15 @@ _WRITTEN = re.compile(rf'\{{\s*"{_MARK}":\s*([0-9]+)\s*\}}')
 _PRINTED = (date, time, timedelta, PurePath, Decimal, UUID)
 _JSON_ITEM = re.compile(r'(?:": ?|^\[|[:\[,]\[|[\[,]\n +|["}\]],|\[[^ ]*,)\Z')
 """Matches the end of the text before a value that is part of a list or an object."""
+
+
+_CALL = re.compile(
+    r"""\$(?:flow|global)Context\(\s*(["'])[\w.]+\1\s*(?P<store>,\s*(["'])\w+\3\s*)?(?P<end>\))"""
+    r"(?P<names>(?:\.(?:[A-Za-z_]\w*(?=[\s.,;:)\[\]{}&=<>!?*/+-]|\Z)|`[^`]+`)(?!\s*\())*)"
+    r"(?:\[(?P<index>-?\d{1,6})\])?"
+)
+_NAME = re.compile(r"`([^`]+)`|(\w+)")
+_REPEATABLE = frozenset({"$", "$$", "$lowercase", "$split", "$string", "$substring", "$uppercase"})
 
 
 def _register(expression: Any, ctx: Context, stashes: list[Stash]) -> None:
@@ -491,3 +504,76 @@ class ThreadOwned(Generic[Held]):
 
 
 keep_moved_names(__name__)
+
+
+def with_selections(expression: str) -> str:
+    """Return an expression whose context functions get the selected keys as a third argument.
+
+    JSONata then gets only that part of a context value. The library copies whatever it receives,
+    so one entry would otherwise cost as much as all of them.
+
+    >>> with_selections('$flowContext("a").b[-1].c')
+    '$flowContext("a","",["b",-1]).b[-1].c'
+    >>> with_selections('$lookup($globalContext("a", "file"), topic)')
+    '$lookup($globalContext("a", "file",[( topic)]), topic)'
+    """
+    parts = list(tokens(expression)) if "Context(" in expression else []
+    if any(part.text == "@" or (part.text == "%" and not part.after_value) for part in parts):
+        return expression  # later steps may go back to a parent
+    changes = []
+    for place, part in enumerate(parts):
+        before = "".join(each.text for each in parts[max(0, place - 2) : place])
+        if before == "~>" or not (call := _CALL.match(expression, part.start)):
+            continue
+        keys = [json.dumps(quoted or name) for quoted, name in _NAME.findall(call["names"])]
+        if call["index"]:
+            keys.append(call["index"])
+        elif before == "$lookup(":
+            keys += _last_argument(expression[call.end() :].lstrip())
+        if keys:
+            store = "" if call["store"] else ',""'
+            end = Token(")", call.start("end"), is_pattern=False, after_value=True)
+            changes.append((end, f"{store},[{','.join(keys)}])"))
+    return replaced(expression, changes)
+
+
+def _last_argument(rest: str) -> list[str]:
+    """Return the argument in a text such as ``, topic) + 1``, if it may be evaluated twice."""
+    depth, previous = 0, ""
+    for part in tokens(rest) if rest.startswith(",") else ():
+        is_call = part.text == "(" and part.after_value and previous not in _REPEATABLE
+        if is_call or part.text in ("~", "{") or (part.text == "," and part.start and not depth):
+            break
+        if (depth := depth + (part.text == "(") - (part.text == ")")) < 0:
+            return [f"({rest[1 : part.start]})"]
+        previous = part.text
+    return []
+
+
+def selection(get: Callable[[str], Any], path: str, keys: Sequence[Any]) -> Any:
+    """Return the value at a path, without the siblings of some keys below it."""
+    paths = [path]
+    for key in keys:
+        if (child := child_path(paths[-1], key)) is None:
+            break
+        paths.append(child)
+    depth = len(paths) - 1
+    value = _list_for(get, paths[-1], keys[depth]) if depth < len(keys) else get(paths[-1])
+    if value is UNDEFINED or any(key.isdigit() for key in keys[:depth]):
+        for level, parent in enumerate(paths[:-1]):  # JSONata applies a name to each list item
+            if get(f"{parent}.length") is not UNDEFINED:
+                depth, value = level, get(parent)
+                break
+    for key in () if value is UNDEFINED else reversed(keys[:depth]):
+        value = {key: value}
+    return value
+
+
+def _list_for(get: Callable[[str], Any], path: str, index: Any) -> Any:
+    """Return a list with the right item at an index; for anything else, the whole value."""
+    length = get(f"{path}.length")
+    if type(index) is int and type(length) is int and -length <= index < length:
+        item = get(f"{path}[{index % length}]")
+        if type(item) in (dict, float):  # an integer could be the byte of a Buffer
+            return [None] * index + [item] + [None] * (-1 - index)
+    return get(path)

@@ -10,8 +10,8 @@ from collections.abc import Container, Mapping
 from typing import Any, Literal, NamedTuple
 
 from vgd_kernel.model import Registry
+from vgd_kernel.model.document.expand import RANDOM_ID, REFERENCES, reference_keys_of
 from vgd_kernel.model.document.pins import pins_of, without_pin
-from vgd_kernel.model.document.references import RANDOM_ID, REFERENCES, reference_keys_of
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.difference import MISSING, same

@@ -9,7 +9,7 @@ JavaScript gets one process per node (`vgd_kernel.services.nodejs.functions`).
 
 - Access rules: `config` (the administrator's), `grants` (the owner's) and `access`.
   `vgd_kernel.engine.execution.sandbox_guard` enforces paths and hosts, for workers through
-  `file_requests`.
+  `confined_node.FileRequests`.
 - The platform's side: `service`, `zygotes`, `supervisor`, `connection`, `confined_node`.
 - `objects`: passes values for flows with their own Python packages, which use the same workers.
   Without a policy, their zygote restricts nothing.

@@ -3,9 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+
+# ruff: noqa: PTH102, PTH105, PTH107, PTH112, PTH114, PTH116, PTH118 - as the worker calls them
+import errno
+import io
 import marshal
 import math
 import os
+import stat
 from collections.abc import Callable, Mapping
 from contextlib import suppress
 from typing import Any, get_args
@@ -24,8 +29,6 @@ from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
-from vgd_kernel.services.confinement.context_lock import ContextLock
-from vgd_kernel.services.confinement.file_requests import FileRequests
 from vgd_kernel.services.confinement.frames import MESSAGE
 from vgd_kernel.services.confinement.layers import level_of
 from vgd_kernel.services.confinement.meter import limit_error
@@ -33,6 +36,7 @@ from vgd_kernel.services.confinement.objects import ColumnCodec, OuterCodec
 from vgd_kernel.services.confinement.supervisor import Promise, Supervisor, error_of
 from vgd_kernel.services.confinement.zygotes import Zygote
 from vgd_kernel.services.interrupts import interruptible
+from vgd_kernel.system import posix
 from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.signals import INTERRUPT
 
@@ -49,6 +53,123 @@ STOP_S = 3.0
 
 DISPLAY_TYPES = frozenset({"text/plain", "image/png", "image/jpeg", PLOTLY})
 """Allowed MIME types. HTML, SVG and scripts would run with the viewer's permissions."""
+
+
+_WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT | os.O_TRUNC | os.O_APPEND
+
+
+MAX_HOLD_S = 1.0
+"""A node that keeps others waiting longer than that loses its turn."""
+
+
+class ContextLock:
+    """A lock that gives sandboxed nodes exclusive turns at a run's context stores.
+
+    A first-come, first-served lock with a time limit for its holder.
+
+    Trusted handlers run one at a time, so reading and setting a counter is atomic. Sandboxed
+    handlers run in parallel, so a node holds this lock from its first access until its code returns
+    or awaits.
+    """
+
+    def __init__(self) -> None:
+        self._holder: object = None
+        self._waiting: dict[object, asyncio.Future[None]] = {}
+        self._timer: asyncio.TimerHandle | None = None
+
+    def take(self, node: object) -> asyncio.Future[None] | None:
+        """Return a future to await for the lock, or None if the node now holds it."""
+        if self._holder is None or self._holder is node:
+            self._holder = node
+            return None
+        turn = self._waiting[node] = asyncio.get_running_loop().create_future()
+        self._limit()
+        return turn
+
+    def end(self, node: object) -> None:
+        self._waiting.pop(node, None)
+        if self._holder is not node:
+            return
+        if self._timer is not None:
+            self._timer.cancel()
+        self._timer, self._holder = None, next(iter(self._waiting), None)
+        if self._holder is not None and not (turn := self._waiting.pop(self._holder)).done():
+            turn.set_result(None)
+        self._limit()
+
+    def _limit(self) -> None:
+        if self._waiting and self._timer is None:
+            self._timer = asyncio.get_running_loop().call_later(MAX_HOLD_S, self.end, self._holder)
+
+
+class FileRequests:
+    """Carries out the file operations of one node; relative paths start at the flow's folder.
+
+    Landlock can grant only entire folders, including hidden files. A worker therefore has no access
+    to the flow's files and requests each one (`inside.files`). Every argument is untrusted.
+    """
+
+    def __init__(self, guard: PolicyGuard) -> None:
+        self._guard = guard
+
+    def perform(self, operation: str, arguments: list[Any]) -> Any:
+        """Return the result of an operation. Blocks.
+
+        Raises:
+            SandboxError: The guard refuses it.
+            OSError: It failed.
+        """
+        operations: dict[str, Callable[..., Any]] = {
+            "open": self._open,
+            "stat": lambda name: _status(os.stat(self._path(name))),
+            "list": self._list,
+            "mkdir": self._make_folder,
+            "remove": lambda name: os.remove(self._entry(name)),
+            "rename": self._rename,
+        }
+        return operations[operation](*arguments)
+
+    def _path(self, name: str, *, write: bool = False) -> str:
+        path = os.path.join(self._guard.folder, name)
+        self._guard.check_path(path, write=write)
+        return os.path.realpath(path)
+
+    def _entry(self, name: str) -> str:
+        """Return a plain file that may be removed or renamed; a folder may hold hidden files."""
+        path, real = os.path.join(self._guard.folder, name), self._path(name, write=True)
+        if os.path.islink(path) or os.path.isdir(real):
+            raise OSError(errno.EPERM, "The sandbox can remove and rename only regular files")
+        return real
+
+    def _open(self, name: str, flags: int) -> io.FileIO:
+        path = self._path(name, write=bool(flags & _WRITING))
+        flags = (
+            flags & (_WRITING | os.O_EXCL) | posix.O_NOFOLLOW | posix.O_NONBLOCK | posix.O_NOCTTY
+        )
+        descriptor = os.open(path, flags, 0o666)
+        if not stat.S_ISREG(mode := os.fstat(descriptor).st_mode):
+            os.close(descriptor)
+            number = errno.EISDIR if stat.S_ISDIR(mode) else errno.EPERM
+            raise OSError(number, os.strerror(number))
+        return io.FileIO(descriptor)  # which is closed even if the worker is gone by then
+
+    def _list(self, name: str) -> list[tuple[str, bool]]:
+        with os.scandir(self._path(name)) as entries:
+            return [(e.name, e.is_dir()) for e in entries if self._guard.allows_path(e.path)]
+
+    def _make_folder(self, name: str) -> None:
+        existed = os.path.lexists(os.path.join(self._guard.folder, name))
+        path = self._path(name, write=True)  # this creates the output folder
+        if existed or not os.path.isdir(path):
+            os.mkdir(path)
+
+    def _rename(self, old: str, new: str) -> None:
+        os.replace(self._entry(old), self._entry(new))  # noqa: TID251 - confined code asked for it
+
+
+def _status(status: os.stat_result) -> list[Any]:
+    times = {name: getattr(status, name) for name in dir(status) if "time" in name}
+    return [list(status), times]
 
 
 class ConfinedNode(Supervisor, Pipeline):

@@ -17,9 +17,9 @@ from vgd_kernel.model.security.confinement import NodeCode, Policy
 from vgd_kernel.services.confinement.confined_node import (
     ConfinedEnvironmentNode,
     ConfinedNode,
+    ContextLock,
     TrustedEnvironmentNode,
 )
-from vgd_kernel.services.confinement.context_lock import ContextLock
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
 from vgd_kernel.services.confinement.supervisor import Supervisor
 from vgd_kernel.services.confinement.view import View

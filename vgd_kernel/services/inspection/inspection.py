@@ -13,13 +13,13 @@ from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
-from vgd_kernel.services.inspection.contexts import context_questions
 from vgd_kernel.services.inspection.node_data import DataQuestions
 from vgd_kernel.services.inspection.peeking import peek_questions
 from vgd_kernel.services.inspection.questions import Questions, ReadOnly
 from vgd_kernel.services.inspection.recordings import Recordings
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.inspection.running import (
+    context_questions,
     listening_questions,
     offer_questions,
     people_questions,

@@ -1,4 +1,4 @@
-"""Questions about a live run: metrics, node endpoints, approvals, traces and its HTTP address.
+"""Questions about a live run: contexts, metrics, node endpoints, approvals, traces and address.
 
 Each function takes ``run``, which returns the run, or raises a `FlowError` when there is none.
 """
@@ -11,10 +11,15 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
+from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.execution.shared_state import Offer
+from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
+from vgd_kernel.model.values.preview import preview
+from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
 
 FOLLOW_S = 30.0
@@ -22,6 +27,10 @@ FOLLOW_S = 30.0
 
 MAX_SPANS = 500
 """Per trace and replica; a message that is split or loops can have any number of spans."""
+
+
+MAX_KEYS = 500
+"""The maximum number of keys listed per scope."""
 
 
 def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
@@ -141,3 +150,55 @@ def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) ->
             raise FlowError(str(fault))
     if failed and not has_port and len(failed) == len(faults):
         raise FlowError(f"The flow serves no pages. {summarize(failed)}")
+
+
+def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str, Ask]:
+    """Return the questions about contexts; ``run`` raises `FlowError` if nothing is running."""
+
+    def listed() -> dict[str, Any]:
+        """Return the stores and, of each, the scopes with values: id and number of keys.
+
+        A scope is ``global``, the id of a tab or subflow instance, or ``NODE:TAB``.
+        """
+        contexts = run().contexts
+        stores = []
+        for name, store in contexts.stores.items():
+            sizes = {scope: len(entries) for scope, entries in store.last_known.items() if entries}
+            sizes.setdefault(GLOBAL, len(contexts.read(GLOBAL, name)))
+            stores.append({"name": name, "scopes": sizes})
+        return {"stores": stores, "default": contexts.default}
+
+    def read(scope: str, store: str) -> dict[str, Any]:
+        """Return the values of a scope by key, large ones in part."""
+        entries = dict(run().contexts.read(scope, store))
+        shown = {str(key): preview(entries[key], most=100) for key in list(entries)[:MAX_KEYS]}
+        return {"values": shown, "size": len(entries), "ref": values.keep(entries)}
+
+    def write(scope: str, store: str, path: str, value: Any) -> dict[str, Any]:
+        """Set one value, given as JSON, and return the scope."""
+        run().contexts.write(scope, path, from_jsonable(value), store)
+        return read(scope, store)
+
+    def delete(scope: str, store: str, path: str) -> dict[str, Any]:
+        """Delete one value and return the scope."""
+        run().contexts.delete(scope, path, store)
+        return read(scope, store)
+
+    def clear(keys: list[str]) -> list[str]:
+        """Delete these keys, or else all, from every scope and store; return the deleted ones."""
+        deleted = set()
+        for store in run().contexts.stores.values():
+            for scope in tuple(store.last_known):
+                for key in [key for key in store.keys(scope) if key in keys or not keys]:
+                    store.claim(scope, key)
+                    store.put(scope, key, UNDEFINED)
+                    deleted.add(str(key))
+        return sorted(deleted)
+
+    return {
+        "context.clear": clear,
+        "context.list": ReadOnly(listed),
+        "context.read": ReadOnly(read),
+        "context.set": write,
+        "context.delete": delete,
+    }

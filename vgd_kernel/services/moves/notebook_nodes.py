@@ -15,7 +15,7 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.moves.move import Move, relative
+from vgd_kernel.services.moves import Move, relative
 from vgd_kernel.system.files import write_atomic
 
 logger = logging.getLogger(__name__)

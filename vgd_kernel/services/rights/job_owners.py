@@ -13,7 +13,7 @@ from collections.abc import Collection
 from pathlib import Path
 
 from vgd_kernel.model.rights import granted
-from vgd_kernel.services.rights.config import RightsSettings
+from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.system.files import write_private
 
 NEEDED = "jobs:run"

@@ -242,7 +242,7 @@ MIGRATIONS: tuple[str, ...] = (
         PRIMARY KEY (digest, deployment, start)
     ) STRICT
     """,
-    # 0: stored by a release that left secret parameters in it; see `jobs.secret_migration`
+    # 0: stored by a release that left secret parameters in it; see `move_secrets`
     "ALTER TABLE scheduled_job ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
 )
 """One script per schema version; released ones are never changed, only followed by others."""

@@ -15,8 +15,7 @@ from http import HTTPStatus
 
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.telemetry.config import TelemetrySettings
-from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
-from vgd_kernel.services.telemetry.snapshot import Sample
+from vgd_kernel.services.telemetry.snapshot import CONTENT_TYPE, Sample, expose
 from vgd_kernel.system.tasks import TaskSet
 
 REQUEST_LIMIT_S = 10.0

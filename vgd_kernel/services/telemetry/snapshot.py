@@ -1,4 +1,4 @@
-"""Snapshots of metric samples, and the increases of counters between snapshots."""
+"""Snapshots of metric samples, the increases of counters between them, and Prometheus's text."""
 
 from __future__ import annotations
 
@@ -9,13 +9,18 @@ from dataclasses import dataclass
 from functools import cached_property, lru_cache
 from typing import NamedTuple
 
-from vgd_kernel.services.telemetry.metrics import is_counter
+from vgd_kernel.services.telemetry.metrics import METRICS, is_counter, metric_of
 
 Pairs = frozenset[tuple[str, str]]
 SeriesKey = tuple[str, Pairs]
 
 REMEMBERED_S = 600.0
 """A counter that reappears within this time continues from its last value."""
+
+
+CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8"
+
+_ESCAPES = str.maketrans({"\\": r"\\", '"': r"\"", "\n": r"\n"})
 
 
 class FixedLabels(dict[str, str]):
@@ -208,3 +213,25 @@ _LATE_S = 5.0
 """A replica counts while its nodes start, up to this long before its first measurement."""
 
 _NEVER_FROM_ZERO = frozenset({"vgd_copy_starts_total", "vgd_worker_cpu_seconds_total"})
+
+
+def expose(samples: Iterable[Sample]) -> bytes:
+    """Return Prometheus's text format 0.0.4; help and types come from the table of metrics."""
+    families: defaultdict[str, list[str]] = defaultdict(list)
+    for name, labels, value in samples:
+        metric = metric_of(name)
+        pairs = ",".join(f'{key}="{text.translate(_ESCAPES)}"' for key, text in labels.items())
+        series = f"{name}{{{pairs}}}" if pairs else name
+        families[metric.name if metric else name].append(f"{series} {_number(value)}\n")
+    lines = []
+    for name, family in families.items():
+        if metric := METRICS.get(name):
+            lines.append(f"# HELP {name} {metric.sentence}\n# TYPE {name} {metric.kind}\n")
+        lines += family
+    return "".join(lines).encode("utf-8", "replace")
+
+
+def _number(value: float) -> str:
+    if math.isfinite(value):
+        return repr(value + 0)  # True counts as 1
+    return "NaN" if math.isnan(value) else ("+Inf" if value > 0 else "-Inf")

@@ -3,9 +3,9 @@
 import httpx
 
 from vgd_kernel.features.deployments.trust import Trust
-from vgd_kernel.features.kubernetes.operator.deployer import Deployer
 from vgd_kernel.features.kubernetes.operator.document import deployment_request
 from vgd_kernel.features.kubernetes.operator.platform import Platform
+from vgd_kernel.features.kubernetes.operator.reconciler import Deployer
 from vgd_kernel.features.kubernetes.operator.spec import read_spec
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.certificates import make_request, new_key, to_pem

@@ -8,7 +8,7 @@ from vgd_kernel.features.hub.usage.hub_usage import HubUsage, SpaceReport
 from vgd_kernel.features.hub.usage.ledger import Ledger, new_day, report
 from vgd_kernel.features.hub.usage.limits import LimitError, LimitFile, Limits, effective_limits
 from vgd_kernel.features.hub.usage.policy import BUSY_S, SETTLING_S, LimitPolicy, Use
-from vgd_kernel.features.hub.usage.throttle import MAX_PAUSE_S, TICK_S, Budget
+from vgd_kernel.features.hub.usage.processes import MAX_PAUSE_S, TICK_S, Budget
 
 GB = 1e9
 

@@ -7,9 +7,8 @@ from rest_server import ECHO, OneWorker
 from servers import start_platform
 from tornado.httpclient import HTTPClientError
 
-from vgd_kernel.features.jobs.approvals import ApprovalConflictError, Approvals
+from vgd_kernel.features.jobs.approvals import ApprovalConflictError, Approvals, ApprovalTable
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.features.jobs.store.approvals import ApprovalTable
 
 ROLES = {"ed": "editor", "olga": "operator"}
 

@@ -7,8 +7,7 @@ import pytest
 
 from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.manifests import PART_OF
-from vgd_kernel.features.kubernetes.operator.objects import Objects
-from vgd_kernel.features.kubernetes.operator.sources import Sources
+from vgd_kernel.features.kubernetes.operator.sources import Objects, Sources
 from vgd_kernel.features.kubernetes.operator.spec import FlowFrom, KeyRef, ResourceError
 
 pytestmark = pytest.mark.asyncio

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.agents.calling.payloads import decode, encode
 from vgd_kernel.features.agents.calls import Call, Reply, Site, Target, too_large
-from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
+from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.model.net.http import HttpCall, HttpSession, http_session
 

@@ -19,7 +19,7 @@ from dataclasses import dataclass
 import httpx2
 
 from vgd_kernel.features.agents.calls import CallFailedError, Site, Target, too_large
-from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
+from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.model.security.guard import NO_GUARD, Guard

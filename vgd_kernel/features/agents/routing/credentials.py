@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from urllib.parse import quote_plus, urlencode
 
 from vgd_kernel.features.agents.calls import MEGABYTE, CallFailedError, Target
-from vgd_kernel.features.agents.routing.statuses import network_failure, status_failure
+from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.model.net.http import HttpAnswer, HttpCall, http_session
 from vgd_kernel.model.node import FindService

@@ -1,4 +1,4 @@
-"""The retry policy of outgoing calls, without I/O.
+"""Maps HTTP statuses and network errors to call failures, and decides on retries. No I/O.
 
 A call that the target did not accept is retried. One that may have run is retried only if it is
 idempotent or the policy allows it: a dead letter is better than a second payment. A rejected call
@@ -10,14 +10,25 @@ Delays double, with equal jitter, so that callers that failed together do not re
 
 from __future__ import annotations
 
+import time
+from collections.abc import Mapping
 from dataclasses import dataclass
+from http.client import responses
+from typing import Any
 
-from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.calls import CallFailedError, Outcome
 from vgd_kernel.model.runtime.circuits import BreakerPolicy
-from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.system.retry import backoff_s, parse_retry_after
 
 MAX_DELAY_S = 60.0
 """The maximum retry delay; a call with a longer ``Retry-After`` is not retried."""
+
+
+_OUTCOMES: Mapping[int, Outcome] = {
+    408: "unsent", 429: "unsent", 503: "unsent", 500: "unknown", 502: "unknown", 504: "unknown",
+}  # fmt: skip
+_NEVER_CONNECTED = ("ECONNREFUSED", "ENOTFOUND", "EAI_AGAIN", "EHOSTUNREACH", "ENETUNREACH")
+_CUT = ("ECONNRESET", "EPIPE", "ETIMEDOUT", "EUNKNOWN")
 
 
 @dataclass(slots=True)
@@ -54,3 +65,36 @@ class Retries:
             return None
         longest_s = backoff_s(self.failures - 1, self.policy.backoff_s, MAX_DELAY_S)
         return max(error.retry_after_s, longest_s * (1 + chance) / 2)
+
+
+def status_failure(status: int, headers: Mapping[str, Any], body: str = "") -> CallFailedError:
+    """Return the error for an unsuccessful status; header names must be lowercase."""
+    text = f"HTTP {status} {responses.get(status, '')}".strip()
+    if reason := " ".join((body[:300] or str(headers.get("www-authenticate", ""))[:300]).split()):
+        text += f" ({reason})"
+    if status in (401, 403):
+        error = CallFailedError(
+            f"{text}. The credentials may be missing, invalid or expired. Enter new ones under "
+            "Authentication in the config node.",
+            "EAUTH",
+        )
+    elif "location" in headers and status < 400:
+        text += f" to {headers['location']:.200}. Call that address instead."
+        error = CallFailedError(text, "ESTATUS")
+    else:
+        outcome = _OUTCOMES.get(status, "refused")
+        delay_s = parse_retry_after(str(headers.get("retry-after", "")), time.time()) or 0.0
+        error = CallFailedError(f"{text}.", "ESTATUS", outcome, delay_s)
+    error.cause["status"] = status
+    return error
+
+
+def network_failure(text: str, code: str) -> CallFailedError:
+    """Return the error for a request without an answer; the code is the system's."""
+    if code in _NEVER_CONNECTED:
+        advice = "Start the service, or correct the address."
+        return CallFailedError(f"{text}; {advice}", code, "unsent")
+    if code in _CUT:
+        advice = "The service may have stopped. Check its log."
+        return CallFailedError(f"The connection failed ({text}). {advice}", code, "unknown")
+    return CallFailedError(f"{text}. Check the address and the TLS settings.", code)

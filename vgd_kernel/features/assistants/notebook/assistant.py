@@ -4,16 +4,17 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import partial
+from itertools import islice
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.app import check_flow, secret_store, start_run
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.features.assistants import observations
 from vgd_kernel.features.assistants.conversation import AGENT, ANSWER, Conversation
 from vgd_kernel.features.assistants.draft import Draft
 from vgd_kernel.features.assistants.privacy import Privacy
@@ -28,17 +29,25 @@ from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.security.literal_secrets import is_secret_name
 from vgd_kernel.model.security.redaction import SHORTEST
 from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.model.values.deferred import Deferred
 from vgd_kernel.notebook.calls import Calls
+from vgd_kernel.services.inspection.node_data import NodeData
+from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import process_environment, secret_variables, whole_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
 
+
 _TIMEOUT_S = 3600.0
 """For all steps of the agent; each step has the chat model's timeout."""
 
 _MAX_PREVIEWS = 12
+
+
+_MAX_NAMES = 100
+_SAMPLE_ROWS = 3
 
 
 def draft_of(
@@ -80,11 +89,9 @@ async def observe(
         with contextlib.suppress(FlowError):  # a damaged pin, or a file that has changed since
             if (pin := pins_of(entry)) is not None:
                 for messages in filter(None, await asyncio.to_thread(read_pin, pin)):
-                    lines.append(
-                        f"{id} is pinned to {observations.of_message(messages[-1], privacy)}"
-                    )
+                    lines.append(f"{id} is pinned to {describe_message(messages[-1], privacy)}")
             elif data and (data.errors or any(port.messages for port in data.outputs)):
-                await asyncio.to_thread(lines.extend, observations.of_node(id, data, privacy))
+                await asyncio.to_thread(lines.extend, describe_node(id, data, privacy))
             elif hasattr(draft.registry.get(entry["type"]), "preview") and not entry.get("d"):
                 unseen.append(dict(entry))
     lines += await _previews(flow, draft, unseen, request)
@@ -112,7 +119,7 @@ async def _previews(flow: BaseFlow, draft: Draft, nodes: list[Entry], request: s
         with contextlib.suppress(FlowError):  # the check reports invalid nodes
             preview = await tables.preview([*draft.base, tab, reader], entry)
             if table := preview.get("result"):
-                lines.append(f"{subject} {observations.of_table(table, draft.privacy)}")
+                lines.append(f"{subject} {describe_table(table, draft.privacy)}")
     return lines
 
 
@@ -121,7 +128,7 @@ def _variables(variables: Variables, draft: Draft, request: str) -> list[str]:
     for name in variables.names():
         if (name in used or _mentions(request, name)) and not is_secret_name(name):
             with contextlib.suppress(FlowError):  # it cannot be copied
-                value = observations.of_value(variables.read(name), draft.privacy)
+                value = describe_value(variables.read(name), draft.privacy)
                 lines.append(f'A "notebook variable" node with "variable": "{name}" sends {value}')
     return lines
 
@@ -153,3 +160,67 @@ async def consult(
     finally:
         calls.stop()
         await run.stop()
+
+
+def describe_node(id: str, data: NodeData, privacy: Privacy) -> Iterator[str]:
+    """Yield what a node sent last on each output, and what it failed on.
+
+    The model gets columns, types and errors, and samples only with consent.
+    """
+    for port in data.outputs:
+        if port.messages:
+            output = f" on output {port.port}" if len(data.outputs) > 1 else ""
+            yield f"{id} sends{output} {describe_message(port.messages[-1].msg, privacy)}"
+    if data.errors and (failed := data.errors[-1].message):
+        yield f"{id} failed on {describe_message(failed.msg, privacy)}"
+
+
+def describe_message(msg: Mapping[str, Any], privacy: Privacy) -> str:
+    """Describe the payload of a message, and name its other properties."""
+    others = [key for key in map(str, msg) if key not in ("payload", "topic") and key[:1] != "_"]
+    rest = privacy.text(f"; msg also has {', '.join(others[:_MAX_NAMES])}") if others else ""
+    return describe_value(msg.get("payload"), privacy) + rest
+
+
+def describe_value(value: Any, privacy: Privacy) -> str:
+    if isinstance(value, list) or not is_table(value):
+        return privacy.text(_type_of(value)) + _example(value, privacy)
+    view = DeferredView(value) if isinstance(value, Deferred) else TableView(value)
+    head = view.rows(range(_SAMPLE_ROWS), range(_MAX_NAMES))["cells"]
+    return describe_table({**view.describe(), "head": head}, privacy)
+
+
+def describe_table(summary: Mapping[str, Any], privacy: Privacy) -> str:
+    """Describe a table by its ``columns``, with name and type, and the rows in its ``head``."""
+    columns = summary["columns"][:_MAX_NAMES]
+    types = ", ".join(f"{column['name']} ({column['type']})" for column in columns)
+    if more := len(summary["columns"]) - len(columns):
+        types += f" and {more} more"
+    rows = [
+        # a cell that was cut for display may end in a part of a secret
+        {
+            c["name"]: "…" if "…" in str(cell) else cell
+            for c, cell in zip(columns, row, strict=False)
+        }
+        for row in summary["head"][:_SAMPLE_ROWS]
+    ]
+    return privacy.text(f"a table with the columns {types}") + _example(rows, privacy)
+
+
+def _example(value: Any, privacy: Privacy) -> str:
+    if not privacy.has_consent:
+        return ""
+    return f", for example {json.dumps(privacy.sample(value), ensure_ascii=False):.3000}"
+
+
+def _type_of(value: Any, depth: int = 3) -> str:
+    if isinstance(value, Mapping) and depth:
+        # other keys, such as addresses and dates, are data rather than names of fields
+        fields = {
+            key if str(key).isidentifier() else "<key>": _type_of(item, depth - 1)
+            for key, item in islice(value.items(), _MAX_NAMES)
+        }
+        return "dict {" + ", ".join(f"{key}: {kind}" for key, kind in fields.items()) + "}"
+    if isinstance(value, list) and value and depth:
+        return f"list of {_type_of(value[0], depth - 1)}"
+    return type(value).__name__

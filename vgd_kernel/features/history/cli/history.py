@@ -12,8 +12,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.history.rows import comparison_row, last_run, node_row
-from vgd_kernel.features.jobs.cli.progress import watch_run
-from vgd_kernel.features.jobs.cli.retry_prompt import add_yes, confirm_retry
+from vgd_kernel.features.jobs.cli.progress import add_yes, confirm_retry, watch_run
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.values.serialize import to_jsonable, to_line
 

@@ -20,8 +20,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.hub.usage.policy import Use
 from vgd_kernel.features.hub.usage.processes import ProcessTree, is_own_worker, process_trees
-from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.folder import RUNS
+from vgd_kernel.features.jobs.running.process import ActiveRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.services.states.discovery import DATABASE

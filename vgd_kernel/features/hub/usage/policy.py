@@ -2,7 +2,7 @@
 
 - **Memory**: a job's runs or a deployment are stopped. If the space's total is over its limit, the
   flow that uses the most is stopped.
-- **CPU**: processes are throttled (`throttle`). A deployment on a shared or remote worker cannot be
+- **CPU**: processes are throttled (`Throttle`). A deployment on a shared or remote worker cannot be
   throttled alone, so it is stopped if it stays over its limit.
 - **Disk**: runs are stopped, and nothing new starts. Deployments keep running until the space is
   well over its limit, since a stray file should not stop a plant.

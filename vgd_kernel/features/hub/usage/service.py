@@ -32,7 +32,7 @@ from vgd_kernel.features.hub.usage.limits import (
 )
 from vgd_kernel.features.hub.usage.meter import DiskUse, Key, Meter, UsageSample, measure_disk
 from vgd_kernel.features.hub.usage.policy import Kind, LimitPolicy, StopDecision, Use
-from vgd_kernel.features.hub.usage.throttle import Throttle
+from vgd_kernel.features.hub.usage.processes import Throttle
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import VgdError

@@ -1,11 +1,16 @@
-"""Waits for a run or a backfill, and shows its progress."""
+"""Confirms a manual retry, waits for a run or a backfill, and shows its progress."""
 
 from __future__ import annotations
 
+import argparse
+import sys
 import time
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.progress import Progress
+from vgd_kernel.cli.remote import can_ask
+from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.jobs.model import ENDED
 
 if TYPE_CHECKING:
@@ -37,3 +42,23 @@ def watch_backfill(client: Client, status: dict[str, Any]) -> dict[str, Any]:
             time.sleep(POLL_S)
             status = client.backfill_status(status["job"], status["id"])
     return status
+
+
+def add_yes(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--yes", action="store_true",
+        help="do not ask before a retry that may overwrite the files of a newer run",
+    )  # fmt: skip
+
+
+def confirm_retry(warnings: Sequence[str], arguments: argparse.Namespace) -> bool:
+    """Print the warnings, and return whether to continue. Only a user at a terminal is asked."""
+    for warning in warnings:
+        say(f"vgd: warning: {warning}", error=True)
+    is_interactive = can_ask() and sys.stdout.isatty() and not arguments.json
+    if not warnings or arguments.yes or not is_interactive:
+        return True
+    if input("Continue? [y/N] ").strip().lower() in ("y", "yes"):
+        return True
+    say("Nothing was started.", error=True)
+    return False

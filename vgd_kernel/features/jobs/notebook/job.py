@@ -17,8 +17,8 @@ from vgd_kernel.model.builder.names import did_you_mean, nearest
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.units.times import to_number
 from vgd_kernel.notebook.server import connect
+from vgd_kernel.services.base_client import request_value
 from vgd_kernel.services.local_zone import moment_in
-from vgd_kernel.services.request_values import request_value
 
 if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedJob

@@ -14,8 +14,7 @@ from vgd_server.base import BodyError, VGDHandler
 from vgd_server.people import person_of
 from vgd_server.viewers import mask_of
 
-from vgd_kernel.features.jobs.errors import UnknownJobError
-from vgd_kernel.features.jobs.model import ENDED, Job, JobRun
+from vgd_kernel.features.jobs.model import ENDED, Job, JobRun, UnknownJobError
 from vgd_kernel.features.jobs.report_attachments import file_stem
 from vgd_kernel.features.jobs.routes.report_page import POLICY, no_report_page, report_page
 from vgd_kernel.features.jobs.run_report import RunReport, report_url

@@ -7,14 +7,15 @@ import contextlib
 import json
 import os
 import threading
+import time
 from collections import defaultdict
 from collections.abc import Coroutine, Mapping, Sequence
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import OnProgress
-from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.confinement import SandboxError
@@ -43,6 +44,41 @@ MAX_LINE_BYTES = 256 * 1024 * 1024
 
 IDLE_S = 60.0
 """An unused prestarted process exits after this time, since it holds about 100 MB."""
+
+
+@dataclass(slots=True, eq=False)
+class ActiveRun:
+    """The state of a running job, for measuring and killing its process.
+
+    One attempt of a run.
+
+    Attributes:
+        began_s: Start time on the monotonic clock.
+        ended_s: End time; None while it runs.
+        pid: Its process; 0 while it has none on this machine.
+        cpu_s: CPU time of that process and its children when it reported its outcome.
+        reason: Why it was killed; the run fails with this message.
+    """
+
+    run: str
+    began_s: float = field(default_factory=time.monotonic)
+    ended_s: float | None = None
+    pid: int = 0
+    cpu_s: float = 0.0
+    reason: str = ""
+
+    def answered(self) -> None:
+        """Record the final CPU time, since a short run ends before it is ever sampled."""
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        with contextlib.suppress(psutil.Error):
+            self.cpu_s = sum(psutil.Process(self.pid).cpu_times()[:4])
+
+    def end(self, reason: str) -> None:
+        """Kill its process tree, so that the run fails. Blocks."""
+        if self.pid and self.ended_s is None:
+            self.reason = reason
+            kill_tree(self.pid)
 
 
 class Started(NamedTuple):

@@ -16,7 +16,6 @@ from typing import Any
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.jobs.notebook_secrets import secrets_in, shown
 from vgd_kernel.features.jobs.running import OnProgress, Outcome
-from vgd_kernel.features.jobs.running.active_run import ActiveRun
 from vgd_kernel.features.jobs.running.cluster_runs import ClusterRuns
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
@@ -36,7 +35,7 @@ from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.features.jobs.running.process import RunProcessPool, carry_out
+from vgd_kernel.features.jobs.running.process import ActiveRun, RunProcessPool, carry_out
 from vgd_kernel.features.jobs.running.results import RESULTS, masked_names
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S

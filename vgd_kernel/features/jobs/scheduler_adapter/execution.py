@@ -11,7 +11,7 @@ import nbformat
 from jupyter_scheduler.executors import ExecutionManager
 from jupyter_scheduler.models import JobFeature
 
-from vgd_kernel.features.jobs.cell_tags import apply_tags
+from vgd_kernel.features.jobs.run_page import apply_tags
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
 from vgd_kernel.features.jobs.running import Outcome
 from vgd_kernel.features.jobs.running.folder import LOG

@@ -1,4 +1,4 @@
-"""The table of job runs."""
+"""The tables of job runs and of their pending notifications."""
 
 from __future__ import annotations
 
@@ -8,7 +8,6 @@ from collections.abc import Callable, Iterable
 from itertools import takewhile
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
-from vgd_kernel.features.jobs.store.notices import insert_notice
 from vgd_kernel.system.sqlite import Database
 
 DAY_S = 86400.0
@@ -32,6 +31,40 @@ _EXPIRED = f"""
 """  # noqa: S608 - constant texts
 """The runs that a job no longer keeps. Backfills are counted separately, so that they do not push
 out the regular history, and each stays whole as long as one of its runs stays."""
+
+
+def insert_notice(connection: sqlite3.Connection, notice: Notice) -> None:
+    connection.execute("INSERT INTO job_notice (body) VALUES (?)", (notice.model_dump_json(),))
+
+
+class NoticeTable:
+    """Reads and writes notices; every method is one transaction."""
+
+    def __init__(self, database: Database) -> None:
+        self._database = database
+
+    def all(self) -> dict[int, Notice]:
+        """Return the pending notifications by number, oldest first."""
+        rows = self._database.read("SELECT number, body FROM job_notice ORDER BY number")
+        return {number: Notice.model_validate_json(body) for number, body in rows}
+
+    def record_delivery(self, notice: Notice, problem: str) -> None:
+        """Record in its run why a notice has not arrived; an empty text clears that."""
+        with self._database.transaction() as connection:
+            query = "SELECT body FROM scheduled_run WHERE id = ?"
+            if (row := connection.execute(query, (notice.run.id,)).fetchone()) is None:
+                return
+            run = JobRun.model_validate_json(row[0])
+            problems = {
+                to: why for to, why in {**run.undelivered, notice.to: problem}.items() if why
+            }
+            if problems != run.undelivered:
+                body = run.model_copy(update={"undelivered": problems}).model_dump_json()
+                connection.execute("UPDATE scheduled_run SET body = ? WHERE id = ?", (body, run.id))
+
+    def remove(self, number: int) -> None:
+        with self._database.transaction() as connection:
+            connection.execute("DELETE FROM job_notice WHERE number = ?", (number,))
 
 
 def insert_run(connection: sqlite3.Connection, run: JobRun) -> bool:

@@ -20,7 +20,7 @@ import logging
 from vgd_kernel.features.deployments.planner import WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import Json, KubernetesApi, KubernetesError
 from vgd_kernel.features.kubernetes.operator import home_transfer, manifests
-from vgd_kernel.features.kubernetes.operator.objects import Objects
+from vgd_kernel.features.kubernetes.operator.sources import Objects
 from vgd_kernel.features.kubernetes.operator.status import Condition
 from vgd_kernel.features.kubernetes.pod_exec import pipe, run
 

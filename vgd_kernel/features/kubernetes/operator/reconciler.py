@@ -15,16 +15,14 @@ from typing import Any
 
 from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.features.deployments.partition_map import MAIN
-from vgd_kernel.features.deployments.planner import missing_modules
+from vgd_kernel.features.deployments.planner import WORKER_LABEL, missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
-from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, scaling
-from vgd_kernel.features.kubernetes.operator.deployer import Deployer
+from vgd_kernel.features.kubernetes.operator import manifests, migration, scaling
 from vgd_kernel.features.kubernetes.operator.document import Needs, deployment_request, needs_of
 from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
-from vgd_kernel.features.kubernetes.operator.objects import Objects
 from vgd_kernel.features.kubernetes.operator.platform import Platform
 from vgd_kernel.features.kubernetes.operator.scaling import Autoscaler
-from vgd_kernel.features.kubernetes.operator.sources import Sources
+from vgd_kernel.features.kubernetes.operator.sources import Objects, Sources
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError, read_spec
 from vgd_kernel.features.kubernetes.operator.status import (
     Condition,
@@ -35,6 +33,8 @@ from vgd_kernel.features.kubernetes.operator.status import (
 )
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, ServerError
+from vgd_kernel.model.registry import installed
+from vgd_kernel.services.secrets.intake import outline
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import wait_for_event
@@ -60,6 +60,77 @@ MAX_PAUSE_S = 8.0
 """The maximum backoff after a failed pass. kopf's 60 s would delay scaling too long."""
 
 logger = logging.getLogger(__name__)
+
+
+class Deployer:
+    """Deploys one resource's flow, and caches the outcome to avoid repeated requests.
+
+    A revision that someone else deployed is replaced. A rollback is respected until the resource's
+    flow changes, because deploying the same flow again would fail the same way.
+    """
+
+    def __init__(self, name: str, platform: Platform) -> None:
+        self._name = name
+        self._platform = platform
+        self._settled: tuple[tuple[object, ...], Condition] | None = None
+        self._sent: tuple[Json, int] | None = None
+
+    def is_ours(self, deployment: Json) -> bool:
+        """Return whether the operator created a deployment for this resource."""
+        return bool(deployment["labels"].get(WORKER_LABEL) == self._name)
+
+    def retry(self) -> None:
+        """Clear the cached outcome; call this when the server may have changed."""
+        self._settled = None
+
+    async def settle(self, request: Json, deployment: Json | None) -> Condition:
+        """Deploy where that is needed, and return the condition ``Accepted``."""
+        marks = deployment and [deployment[key] for key in ("created", "revision")]
+        case = request, marks, bool(deployment and deployment["rollout"])
+        if self._settled is None or self._settled[0] != case:
+            try:
+                self._settled = case, await self._settle(request, deployment)
+            except ResourceError as error:
+                self._settled = case, Condition(False, error.reason, str(error))
+        return self._settled[1]
+
+    async def _settle(self, request: Json, deployment: Json | None) -> Condition:
+        if deployment is None:
+            return await self._deploy(request)
+        if not self.is_ours(deployment):
+            raise ResourceError(
+                "NameTaken",
+                f'The server already has a deployment "{self._name}" that the operator does not '
+                "manage. Rename the resource, or remove that deployment.",
+            )
+        newest = deployment["revision"]
+        if await self._holds(newest, request):
+            return _deployed(newest)
+        history = await self._platform.get(f"deployments/{self._name}/history")
+        changes = [each for each in history["revisions"] if each["restores"] is None]
+        last = changes[-1]["revision"] if changes else newest
+        if last != newest and await self._holds(last, request):
+            verdict = changes[-1]["text"] or f"Revision {last} was rolled back."
+            raise ResourceError("RolledBack", f"{verdict} Change the flow to try again.")
+        if deployment["rollout"]:
+            text = "The change will be deployed when the current rollout finishes."
+            return Condition(False, "WaitingForRollout", text)
+        return await self._deploy(request)
+
+    async def _holds(self, number: int, request: Json) -> bool:
+        if self._sent == (request, number):
+            return True
+        revision = await self._platform.get(f"deployments/{self._name}/revisions/{number}")
+        return outline(revision["flow"], installed()) == outline(request["flow"], installed())
+
+    async def _deploy(self, request: Json) -> Condition:
+        revision = (await self._platform.deploy(self._name, request))["revision"]
+        self._sent = request, revision
+        return _deployed(revision)
+
+
+def _deployed(revision: int) -> Condition:
+    return Condition(True, "Deployed", f"The flow is revision {revision}.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -287,11 +358,12 @@ class Reconciler:
         authority = await self._platform.get("worker-certificates")
         data = (secret or {}).get("data", {})
         names = [manifests.pod_name(self._name, ordinal) for ordinal in range(pods)]
-        if keys := {pod: new_key() for pod in identities.due(names, data, authority, time.time())}:
+        due = manifests.pods_to_renew(names, data, authority, time.time())
+        if keys := {pod: new_key() for pod in due}:
             requests = {pod: to_pem(make_request(key)).decode() for pod, key in keys.items()}
             signed = await self._platform.post("worker-certificates", {"requests": requests})
             texts = {pod: key_to_pem(key).decode() for pod, key in keys.items()}
-            data = identities.renewed(data, authority, texts, signed["certificates"])
+            data = manifests.renewed_identities(data, authority, texts, signed["certificates"])
             logger.info("%s: %d new certificates", self._name, len(keys))
         await self._objects.apply(manifests.identities_secret(resource, data))
         secret = await self._objects.get("Secret", self._own_name)

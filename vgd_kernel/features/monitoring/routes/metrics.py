@@ -15,7 +15,7 @@ from vgd_server.forwarding import ElsewhereError
 
 from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
+from vgd_kernel.services.telemetry.snapshot import CONTENT_TYPE, expose
 
 
 class MetricsHandler(VGDHandler):

@@ -13,9 +13,8 @@ from vgd_kernel.features.nodered.admin.api import NODE_RED_VERSION, AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, json_answer
 from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.services.network.responses import Answer
-from vgd_kernel.services.telemetry.exposition import CONTENT_TYPE, expose
 from vgd_kernel.services.telemetry.readings import process_samples, run_samples, served_samples
-from vgd_kernel.services.telemetry.snapshot import Sample
+from vgd_kernel.services.telemetry.snapshot import CONTENT_TYPE, Sample, expose
 from vgd_kernel.system.host import PLATFORM
 
 

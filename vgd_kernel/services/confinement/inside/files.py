@@ -1,7 +1,7 @@
 """Redirects a worker's file operations and imports to the files that the platform grants.
 
 This is not a security boundary: the kernel blocks the flow's files, and the platform checks each
-request (`file_requests`). A relative path refers to the scratch folder if the file exists there,
+request (`FileRequests`). A relative path refers to the scratch folder if the file exists there,
 and otherwise to the flow's folder. A new file that is not granted goes to the scratch folder.
 Libraries that open files in native code bypass this module, so they need an open file.
 """
@@ -71,7 +71,7 @@ class Files:
             return self._link.ask("file", operation=operation, arguments=list(arguments))
         except OSError as error:
             failure = OSError(error.errno, error.strerror, arguments[0])
-            failure.is_granted = True  # type: ignore[attr-defined]  # `failures` reads it
+            failure.is_granted = True  # type: ignore[attr-defined]  # `describe` reads it
             raise failure from None
 
     def _either(
@@ -209,7 +209,7 @@ def _explained(own: Callable[[], Any], refusal: SandboxError) -> Any:
 def _with_refusal(error: OSError, refusal: SandboxError) -> OSError:
     """Return an error of the same class, which code may expect, with the refusal as its cause."""
     explained = type(error)(error.errno, str(refusal))
-    explained.refusal = refusal  # type: ignore[attr-defined]  # `failures` reads it
+    explained.refusal = refusal  # type: ignore[attr-defined]  # `describe` reads it
     return explained
 
 

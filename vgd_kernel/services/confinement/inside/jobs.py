@@ -8,18 +8,27 @@ from __future__ import annotations
 
 import asyncio
 import atexit
+import errno
 import importlib
 import inspect
 import os
+import pkgutil
 import signal
+import site
 import sys
 import traceback
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from functools import reduce
-from types import FrameType
+from importlib.machinery import ModuleSpec, PathFinder
+from itertools import islice
+from pathlib import Path
+from types import FrameType, ModuleType
 from typing import Any
 
-from vgd_kernel.model.errors import MessageError
+from vgd_kernel.engine.reporting.errors import error_text
+from vgd_kernel.engine.reporting.reports import STACK_FRAMES
+from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.busy_poll import BusyPoller
 from vgd_kernel.services.confinement.frames import (
     DONE,
@@ -29,9 +38,8 @@ from vgd_kernel.services.confinement.frames import (
     OUT_OF_MEMORY,
     READY,
 )
-from vgd_kernel.services.confinement.inside.environment import activate, mismatch_advice, move_in
-from vgd_kernel.services.confinement.inside.failures import describe, is_out_of_memory, texts_of
 from vgd_kernel.services.confinement.inside.files import Files
+from vgd_kernel.services.confinement.inside.hooks import RefusedError
 from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
 from vgd_kernel.services.confinement.objects import ColumnCodec, InnerCodec
@@ -39,6 +47,102 @@ from vgd_kernel.system.signals import INTERRUPT
 
 FORMATTERS = "IPython.core.formatters"
 """The module that would make HTML of what a node displays."""
+
+
+_replaced: list[ModuleType] = []
+"""Modules removed from ``sys.modules``, which the platform's code still uses."""
+
+
+MAX_CHARACTERS = 10_000
+
+_NATIVE = (
+    "The sandbox blocks libraries that open the flow's files in native code. Pass open(PATH, "
+    "'rb') instead of the path."
+)
+_HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
+_RULES: dict[Violation, str] = {
+    "files": (
+        "the sandbox refused this; sandboxed code can use only regular files in its scratch "
+        "folder and granted paths, through open(). "
+    )
+    + how_to_grant("read", "PATH"),
+    "output": "the file exceeds the size limit of the scratch folder",
+    "processes": "sandboxed code has reached its thread limit",
+    "system": "the sandbox does not allow this system call",
+}
+
+
+def texts_of(error: BaseException) -> dict[str, Any]:
+    """Return an exception's message and traceback, as ``error`` and ``stack``."""
+    failure = {"error": error_text(error)[:MAX_CHARACTERS], "stack": ""}
+    if not isinstance(error, FlowError):
+        lines = traceback.format_exception(error, limit=-STACK_FRAMES)
+        failure["stack"] = "".join(lines)[-MAX_CHARACTERS:]
+    return failure
+
+
+def describe(error: BaseException, scratch: str, import_refusal: str = "") -> dict[str, Any]:
+    """Return ``error`` and ``stack``, and ``kind`` when the sandbox is why it was raised.
+
+    ``import_refusal`` says why the flow's folder is not granted; it is empty when it is.
+    """
+    failure = texts_of(error)
+    causes = tuple(islice(_causes(error), 20))
+    for cause in causes:
+        if isinstance(cause, (RefusedError, SandboxError)):
+            text = failure["error"].replace("RefusedError: [Errno 1] ", "")
+            return {**failure, "error": text, "kind": cause.kind}
+    for cause in causes:
+        if hasattr(cause, "is_granted"):  # the file itself is the problem
+            return failure
+        if refusal := getattr(cause, "refusal", None):
+            is_included = str(refusal) in failure["error"]
+            text = (
+                str(refusal) if cause is error or is_included else f"{failure['error']}. {refusal}"
+            )
+            return {**failure, "error": text, "kind": "files"}
+        if isinstance(cause, ModuleNotFoundError) and import_refusal:
+            text = f"{failure['error']}. It is not installed. If it is next to the flow: "
+            return {**failure, "error": text + import_refusal, "kind": "files"}
+        if isinstance(cause, OSError) and cause.filename is None and _is_native(cause):
+            return {**failure, "error": f"{failure['error']}. {_NATIVE}", "kind": "files"}
+    for cause in causes:
+        if kind := _violation(cause, scratch):
+            return {**failure, "error": f"{failure['error']}: {_RULES[kind]}", "kind": kind}
+    return failure
+
+
+def _is_native(error: OSError) -> bool:
+    """Return whether native code failed to open a file; such errors have no filename."""
+    return error.errno in (errno.ENOENT, errno.EACCES)
+
+
+def is_out_of_memory(error: BaseException) -> bool:
+    return any(
+        isinstance(cause, MemoryError) or getattr(cause, "errno", None) == errno.ENOMEM
+        for cause in islice(_causes(error), 20)
+    )
+
+
+def _causes(error: BaseException | None) -> Iterator[BaseException]:
+    while error is not None:
+        yield error
+        error = error.__cause__ or error.__context__
+
+
+def _violation(error: BaseException, scratch: str) -> Violation | None:
+    if isinstance(error, RuntimeError) and "can't start new thread" in str(error):
+        return "processes"
+    if not isinstance(error, OSError):
+        return None
+    if error.errno == errno.EFBIG:
+        return "output"
+    paths = [path for path in (error.filename, error.filename2) if isinstance(path, (str, bytes))]
+    if paths and error.errno in _HIDDEN:
+        places = (os.path.abspath(os.fsdecode(path)) for path in paths)  # noqa: PTH100 - no links
+        is_own = all(place.startswith(f"{scratch}/") for place in places)
+        return None if is_own and error.errno == errno.ENOENT else "files"
+    return "system" if error.errno == errno.EPERM else None
 
 
 class Jobs:
@@ -198,3 +302,80 @@ def _named(name: str) -> Callable[..., Any]:
     module, _, path = name.partition(":")
     function: Any = reduce(getattr, path.split("."), importlib.import_module(module))
     return function  # type: ignore[no-any-return]  # the platform named a function
+
+
+class _RevisionFinder:
+    """Loads a revision's modules as if they were in the flow's folder.
+
+    Code finds its data through ``__file__``, and what it wrote into the cache would be lost.
+    """
+
+    def __init__(self, modules: Path, folder: Path) -> None:
+        self._modules, self._folder = modules, folder
+
+    def find_spec(
+        self, name: str, path: Sequence[str] | None, target: ModuleType | None = None
+    ) -> ModuleSpec | None:
+        entries = []
+        for entry in sys.path if path is None else path:
+            if (place := Path(entry).resolve()).is_relative_to(self._folder):
+                entries.append(str(self._modules / place.relative_to(self._folder)))
+            entries.append(entry)
+        spec = PathFinder.find_spec(name, entries, target)
+        file = Path(spec.origin or "") if spec else Path()
+        if spec and file.suffix == ".py" and file.is_relative_to(self._modules):
+            original = self._folder / file.relative_to(self._modules)
+            # A package that is only in the cache has its data there
+            if original.parent == self._folder or original.is_file():
+                spec.origin = str(original)
+        return spec
+
+
+def activate(packages: str, modules: str, names: list[str], folder: str = "") -> None:
+    """Put packages and modules after the standard library, and before what is installed here.
+
+    This activates a flow's Python environment, after any lockdown is applied.
+    """
+    installed = (index for index, entry in enumerate(sys.path) if entry.endswith("-packages"))
+    first = next(installed, len(sys.path))
+    sys.path[first:first] = filter(None, (packages, modules))
+    sys.dont_write_bytecode = True  # it would miss an edit within the same second
+    own = {*names, *(module.name for module in pkgutil.iter_modules([modules] if modules else []))}
+    own -= {*sys.stdlib_module_names, "vgd_kernel", "__main__"}
+    _replaced.extend(sys.modules.pop(n) for n in tuple(sys.modules) if n.partition(".")[0] in own)
+    if folder and modules != folder:
+        finder = _RevisionFinder(Path(modules), Path(folder).resolve())
+        sys.meta_path.insert(sys.meta_path.index(PathFinder), finder)
+    importlib.invalidate_caches()
+    if packages:
+        site.addsitedir(packages)
+
+
+def mismatch_advice(error: BaseException) -> str:
+    """Return what to append to an error that arose in the import of an undeclared package."""
+    for frame, _ in traceback.walk_tb(error.__traceback__):
+        code = frame.f_code
+        is_installed = any(part.endswith("-packages") for part in Path(code.co_filename).parts)
+        if code.co_name == "<module>" and is_installed:
+            name = frame.f_globals["__name__"].partition(".")[0]
+            return (
+                f" ({name} comes from the machine, and may not work with the declared versions. "
+                "Add its package to the python environment node.)"
+            )
+    return ""
+
+
+def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
+    """Set the working directory, import path and variables of an unsandboxed worker."""
+    from vgd_kernel.engine.folder import RunFolder
+    from vgd_kernel.model.runtime.folders import current
+    from vgd_kernel.system import patches
+
+    os.environ.update(variables)
+    os.chdir(directory)
+    sys.path += [path, *former]
+    if former and directory == path:
+        folder = RunFolder(Path(path), {Path(old): tuple(kinds) for old, kinds in former.items()})
+        patches.runs.acquire()  # for the life of this worker
+        folder.prepare_code()
+        current.folder = folder

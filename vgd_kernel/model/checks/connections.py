@@ -1,0 +1,268 @@
+"""Checks for references between nodes: links, config nodes, tools, loops and workflow steps."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Iterable, Iterator, Mapping
+
+from vgd_kernel.model.catalog.type_names import FLOW_WIDE, builtin_type
+from vgd_kernel.model.checks.reachability import steps_of
+from vgd_kernel.model.checks.view import Entry, View, make_problem
+from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.fields import has_environment
+from vgd_kernel.model.flow import strings_in
+from vgd_kernel.model.node import config_references
+from vgd_kernel.model.registry import entry_name, has_type
+
+
+def check_links(view: View) -> Iterator[Problem]:
+    links = links_of(view.document)
+    for entry in view.of_type("link out"):
+        if entry.get("mode", "link") == "link":
+            valid = [link for link in links.get(entry["id"], ()) if _is_link_in(view, link)]
+            yield from _missing(
+                view, entry, _declared(entry), "messages sent to it are dropped", valid
+            )
+            if not links.get(entry["id"]):
+                yield _unlinked(entry, "is not linked to a link in node")
+    called = {target for entry in view.of_type("link call") for target in _declared(entry)}
+    linked = called.union(*links.values())
+    by_name = view.calls_links_by_name()
+    for entry in view.of_type("link in"):
+        if entry["id"] not in linked and not by_name:
+            yield _unlinked(entry, "is not linked from any link out or link call node")
+    for entry in view.of_type("link call"):
+        if entry.get("linkType", "static") != "dynamic":
+            yield from _missing(view, entry, _declared(entry), "every message fails", ())
+            if not _declared(entry):
+                yield _unlinked(entry, "does not call a link in node")
+
+
+def _declared(entry: Entry) -> list[str]:
+    links = entry.get("links")
+    if isinstance(links, str):
+        return [links] if links else []
+    return [str(link) for link in links] if isinstance(links, list) else []
+
+
+def _is_link_in(view: View, id: str) -> bool:
+    return id in view.document and view.document.entry(id)["type"] == "link in"
+
+
+def _missing(
+    view: View, entry: Entry, links: Iterable[str], effect: str, valid: Collection[str]
+) -> Iterator[Problem]:
+    """Yield a problem for each link whose target is missing.
+
+    It is an error for a link call without a valid link, because the call fails. A link out node
+    only drops its messages.
+    """
+    for link in links:
+        if link not in view.document:
+            seen = f'The link target "{link}" is not in the flow'
+        elif view.document.entry(link)["type"] != "link in":
+            seen = f'The link target "{link}" is a {view.document.entry(link)["type"]} node'
+        else:
+            continue
+        yield make_problem(
+            entry,
+            "links",
+            seen,
+            "a link in node in this flow",
+            f"Choose another target; {effect}.",
+            code="missing-link",
+            severity="warning" if valid or entry["type"] != "link call" else "error",
+        )
+
+
+def _unlinked(entry: Entry, seen: str) -> Problem:
+    action = "Select a link in the node's form, or remove the node."
+    return make_problem(entry, "links", f"This node {seen}", "", action, code="unlinked")
+
+
+def check_loops(view: View) -> Iterator[Problem]:
+    """Yield an error per cycle of pass-through nodes, a warning per cycle that changes messages.
+
+    Checks for infinite loops: cycles in which no node delays or filters messages.
+    """
+    links = links_of(view.document)
+    onward: dict[str, list[str]] = {}
+    changing: set[str] = set()
+    for entry in view.running():
+        cls = view.registry.get(entry["type"])
+        if cls is not None and (cls.spec.passes_through or cls.spec.forwards):
+            wired = {target for _, target in wires_of(entry)}
+            onward[entry["id"]] = sorted(wired | links.get(entry["id"], set()))
+            if not cls.spec.passes_through:
+                changing.add(entry["id"])
+    passing = {id: targets for id, targets in onward.items() if id not in changing}
+    for cycle in _cycles(passing):
+        yield _cycle(view, cycle, "These links form an infinite loop", endless=True)
+    for cycle in _cycles(onward):
+        if not changing.isdisjoint(cycle):
+            seen = "These nodes form an infinite loop: none of them delays or filters messages"
+            yield _cycle(view, cycle, seen, endless=False)
+
+
+def _cycle(view: View, cycle: list[str], seen: str, *, endless: bool) -> Problem:
+    first = view.document.entry(cycle[0])
+    path = " → ".join([*cycle, cycle[0]])
+    return make_problem(
+        first,
+        "links" if "links" in first else "wires",
+        f"{seen}: {path}",
+        "",
+        "Remove one of these wires or links, or add a delay or switch node.",
+        code="link-cycle" if endless else "loop",
+        severity="error" if endless else "warning",
+    )
+
+
+def _cycles(targets: Mapping[str, list[str]]) -> Iterator[list[str]]:
+    """Yield one cycle for each group of nodes that reach each other (iterative depth-first)."""
+    done: set[str] = set()
+    for start in targets:
+        path: list[str] = []
+        position: dict[str, int] = {}
+        stack: list[tuple[str, Iterator[str]]] = []
+        if start not in done:
+            stack.append((start, iter(targets[start])))
+            position[start] = 0
+            path.append(start)
+        while stack:
+            node, following = stack[-1]
+            step = next((t for t in following if t in targets and t not in done), None)
+            if step is None:
+                stack.pop()
+                path.pop()
+                del position[node]
+                done.add(node)
+            elif step in position:
+                yield path[position[step] :]
+                done.update(path[position[step] :])
+            else:
+                position[step] = len(path)
+                path.append(step)
+                stack.append((step, iter(targets[step])))
+
+
+def check_steps(view: View) -> Iterator[Problem]:
+    """Yield a warning for each table node that several steps start separately.
+
+    Checks for table nodes that look as if they waited for several workflow steps.
+    """
+    nodes = [(e, view.configs[e["id"]]) for e in view.running() if e["id"] in view.configs]
+    steps = (entry for entry, config in nodes if config.spec.step)
+    counts = Counter(target for entry in steps for _, target in wires_of(entry))
+    for entry, config in nodes:
+        if counts[entry["id"]] < 2 or config.spec.category != "data":
+            continue
+        combines = getattr(config, "knows_senders", False)
+        if not combines and {"stream", "collector"}.isdisjoint(config.spec.roles):
+            yield make_problem(
+                entry,
+                "wires",
+                f"This node runs once for each of the {counts[entry['id']]} steps before it, "
+                "with that step's results as its table",
+                "",
+                "To make one table of all their results, put an append tables node in between.",
+                code="config",
+            )
+
+
+def check_configs(view: View) -> Iterator[Problem]:
+    """Checks for missing and unused config nodes."""
+    for entry in view.running():
+        cls = view.registry.get(entry["type"])
+        for name, config_type, required in config_references(cls) if cls is not None else ():
+            problem = _reference(view, entry, name, config_type, required=required)
+            if problem is not None:
+                yield problem
+    yield from _unused(view)
+
+
+def _reference(
+    view: View, entry: Entry, name: str, config_type: str, *, required: bool
+) -> Problem | None:
+    id = entry.get(name)
+    if not id:
+        seen = "No config node is selected" if required else ""
+    elif not isinstance(id, str) or has_environment(id):
+        return None
+    elif id not in view.document:
+        seen = f'The config node "{id}" is not in the flow'
+    elif not _fits(view, entry, view.document.entry(id), config_type):
+        other = view.document.entry(id)
+        seen = f'"{entry_name(other)}" is a {other["type"]} node'
+    else:
+        seen = ""
+    if not seen:
+        return None
+    if builtin_type(view.registry.get(entry["type"])):
+        config_type = view.registry.builtin_name(config_type)
+    action = f"Select or add a {config_type} node."
+    text = f"the ID of a {config_type} node"
+    return make_problem(entry, name, seen, text, action, code="missing-config", severity="error")
+
+
+def _fits(view: View, user: Entry, config: Entry, config_type: str) -> bool:
+    """Return whether a config node has the expected type. Built-in nodes expect built-in ones."""
+    cls = view.registry.get(config["type"])
+    if cls is None:
+        return bool(config["type"] == config_type)
+    is_builtin = builtin_type(view.registry.get(user["type"]))
+    return config_type == (builtin_type(cls) if is_builtin else cls.spec.type)
+
+
+def _unused(view: View) -> Iterator[Problem]:
+    candidates = {}
+    for entry in view.running():
+        cls = view.registry.get(entry["type"])
+        if cls is not None and cls.spec.config and not has_type(entry, *FLOW_WIDE):
+            candidates[entry["id"]] = entry
+    if not candidates:
+        return
+    used: set[str] = set()
+    for entry in view.document:
+        for key, value in entry.items():
+            if key not in ("id", "z", "type", "wires"):
+                used.update(text for text in strings_in(value) if text in candidates)
+    for id, entry in candidates.items():
+        if id not in used and not getattr(view.configs.get(id), "applies_to_flow", False):
+            action = "Select it in a node's form, or remove it."
+            seen = "This config node is unused"
+            yield make_problem(entry, "", seen, "", action, code="unused-config")
+
+
+def check_agents(view: View) -> Iterator[Problem]:
+    """Yield the problems that would otherwise appear only when a model calls a tool."""
+    for entry in view.with_role("calls tools"):
+        yield from _absent_tools(view, entry)
+    yield from _silent_tools(view)
+
+
+def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
+    for id in getattr(view.configs.get(agent["id"]), "tools", ()):
+        if id not in view.document or not view.runs(view.document.entry(id)):
+            name = entry_name(view.document.entry(id)) if id in view.document else id
+            seen, expected = f'The tool "{name}" is disabled or not in the flow', ""
+            action = f"Remove it from the {agent['type']}'s tools; calls of it fail."
+            yield make_problem(
+                agent, "tools", seen, expected, action, code="missing-link", severity="error"
+            )
+
+
+def _silent_tools(view: View) -> Iterator[Problem]:
+    tools = list(view.with_role("tool"))
+    steps = steps_of(view) if tools else {}
+    returns = {e["id"] for e in view.of_type("link out") if e.get("mode") == "return"}
+    for tool in tools:
+        reached = reachable([tool["id"]], lambda id: steps.get(id, ()))
+        if returns.isdisjoint(reached):
+            seen, expected = (
+                "The tool never returns a response",
+                "a connection to a link out node in return mode",
+            )
+            action = "Add one after the tool's last node."
+            yield make_problem(tool, "", seen, expected, action, code="unlinked")
