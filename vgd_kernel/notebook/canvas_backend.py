@@ -24,7 +24,6 @@ from vgd_kernel.model.message import clone
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
-from vgd_kernel.notebook.continuation import Continuation
 from vgd_kernel.notebook.copies import Copies, Modifications
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
@@ -32,7 +31,7 @@ from vgd_kernel.notebook.freshness import Freshness
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.node_values import cell_code, data_of, free_name, path_of
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
-from vgd_kernel.notebook.updates import plan_update
+from vgd_kernel.notebook.updates import Continuation, plan_update
 from vgd_kernel.notebook.variables import after_each_cell, notebook_tables
 from vgd_kernel.services.inspection import Ask, Questions, choice_questions, editor_questions
 from vgd_kernel.services.inspection.files import FlowFiles

@@ -1,6 +1,6 @@
 /**
  * Infers message property types along the wires from the declarations of the node types. Mirrors
- * `vgd_kernel/model/checks/types.py`.
+ * `vgd_kernel/model/checks/connections.py`.
  */
 
 import { textOf, type Entry } from './entry.js';

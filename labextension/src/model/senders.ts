@@ -1,7 +1,7 @@
 /**
  * Finds the senders and receivers of messages through links and subflows. Subflow ports count as
  * nodes (`SUBFLOW:out:0`), and an input receives from all instances. Mirrors
- * `vgd_kernel/model/checks/types.py`.
+ * `vgd_kernel/model/checks/connections.py`.
  */
 
 import { textOf, wiresOf, type Entry } from './entry.js';

@@ -4,7 +4,7 @@ from contextlib import closing
 
 import pytest
 
-from vgd_kernel.features.history.store import MessageHistoryTable
+from vgd_kernel.features.history.messages import MessageHistoryTable
 from vgd_kernel.model.document.history_limits import HistoryLimits
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database, opened

@@ -9,8 +9,8 @@ from wheels import wheel
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.index import download
 from vgd_kernel.features.environments.settings import EnvironmentSettings
-from vgd_kernel.features.upgrades.installer import install
 from vgd_kernel.features.upgrades.release import from_index, from_wheel, lock_for
+from vgd_kernel.features.upgrades.upgrader import install
 from vgd_kernel.features.upgrades.versions import Base, Versions
 from vgd_kernel.model.errors import FlowError
 
@@ -39,7 +39,7 @@ async def installed(tmp_path, cache, needs=NOTHING):
 async def test_the_new_environment_has_the_changes_and_all_other_packages(
     tmp_path, cache, monkeypatch, has_uv
 ):
-    monkeypatch.setattr("vgd_kernel.features.upgrades.installer.has_uv", lambda: has_uv)
+    monkeypatch.setattr("vgd_kernel.features.upgrades.upgrader.has_uv", lambda: has_uv)
     wheel(tmp_path / "index", "visualgriddev", "9", FILES, ["cronsim>=99", "msgspec"])
     wheel(tmp_path / "index", "cronsim", "99")
     result = await installed(tmp_path, cache, NOTHING | {"requirements": ["cronsim>=99"]})

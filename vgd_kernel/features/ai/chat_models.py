@@ -13,6 +13,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
+from pydantic import BaseModel, ConfigDict, Field, ValidationError
+
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
 from vgd_kernel.model.llm.tools import Tool
@@ -68,6 +70,10 @@ SUPPORTED_BY: Mapping[str, tuple[str, ...]] = {
 """The settings that only some providers have."""
 
 Period = Literal["hour", "day", "month", "total"]
+
+
+OVERRIDES = "model_parameters"
+"""The message property that overrides model parameters."""
 
 
 class ModelError(PeerError):
@@ -230,7 +236,7 @@ class ModelClient(Protocol):
             on_text: Takes the text as it comes. Once it has had some, a failure is not retried.
             tools: What the model may ask to have called.
             schema: JSON Schema that the provider is to hold the answer to, if it can.
-            overrides: See `vgd_kernel.features.ai.overrides`. They are never omitted.
+            overrides: See `read_overrides`. They are never omitted.
 
         Raises:
             ModelError: There is no answer, after all retries.
@@ -277,3 +283,38 @@ def model_client(ctx: Context, node: str) -> ModelClient:
         seen = f'The chat model "{label}" is not running' if node else "No model is selected"
         raise FlowError(f"{seen}. Select or fix the chat model in the form.")
     return client
+
+
+class _Overrides(BaseModel):
+    model_config = ConfigDict(extra="forbid", strict=True)
+
+    temperature: float | None = Field(default=None, ge=0, le=2)
+    max_tokens: int | None = Field(default=None, ge=1)
+    stop: list[str] | str | None = None
+    top_p: float | None = Field(default=None, ge=0, le=1)
+    seed: int | None = None
+    frequency_penalty: float | None = Field(default=None, ge=-2, le=2)
+    presence_penalty: float | None = Field(default=None, ge=-2, le=2)
+
+
+def read_overrides(value: Any) -> dict[str, Any]:
+    """Return the model parameters that a message overrides, with ``stop`` as a list.
+
+    Raises:
+        FlowError: One is unknown or invalid.
+    """
+    if value is None:
+        return {}
+    if not isinstance(value, dict):
+        raise FlowError(f"msg.{OVERRIDES} is {value!r:.80}; expected an object.")
+    try:
+        overrides = _Overrides.model_validate(value).model_dump(exclude_none=True)
+    except ValidationError as error:
+        first = error.errors()[0]
+        name = f"{first['loc'][0]!s:.100}"
+        if first["type"] == "extra_forbidden":
+            raise FlowError(f'The parameter "{name}" is not supported. Remove it.') from None
+        raise FlowError(f"Invalid {name}: {first['msg']}.") from None
+    if stop := overrides.pop("stop", None):
+        overrides["stop"] = [stop] if isinstance(stop, str) else stop
+    return overrides

@@ -5,7 +5,7 @@ the REST API, Python and the command line.
 
 - `job_runs`: the histories in the folders of a job's runs, and retries.
 - `questions`: on a worker, records failed messages and a sample of the others. `messages` fetches
-  them from the workers, and `store` persists them.
+  them from the workers and stores them.
 - `views`: the data of a stored run, comparisons, and the pins that reproduce it. `routes`,
   `client`, `notebook` and `cli` expose it, and `rows` flattens it for tables.
 - `flow_checks`: reports an invalid ``vgd.history`` of a tab.

@@ -5,8 +5,7 @@ from __future__ import annotations
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.history.job_runs import JobHistories
-from vgd_kernel.features.history.messages import MessageHistory
-from vgd_kernel.features.history.store import MessageHistoryTable
+from vgd_kernel.features.history.messages import MessageHistory, MessageHistoryTable
 from vgd_kernel.features.jobs.service import Schedule
 
 

@@ -1,6 +1,6 @@
 """Kubernetes: the operator for ``VisualGridDevflow`` resources, and a small API client.
 
-- `api`: the client, for one namespace. `pod_exec` runs commands in pods.
+- `api`: the client, for one namespace.
 - `operator`: turns each resource into a deployment, a StatefulSet of workers, and certificates.
 """
 

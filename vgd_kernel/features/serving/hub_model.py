@@ -15,8 +15,7 @@ from typing import Any
 
 import numpy as np
 
-from vgd_kernel.features.documents.vectors.encoders import Encoder
-from vgd_kernel.features.documents.vectors.model_files import model_files
+from vgd_kernel.features.documents.vectors.encoders import Encoder, model_files
 from vgd_kernel.features.serving.errors import DataError, brief
 from vgd_kernel.features.serving.rows import Outputs, Rows
 from vgd_kernel.features.serving.versions import Signature, Tensor

@@ -18,8 +18,7 @@ import yaml
 
 from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.loading import load
-from vgd_kernel.features.serving.onnx_weights import sibling_path, with_weights
-from vgd_kernel.features.serving.registration import PICKLE_ADVICE
+from vgd_kernel.features.serving.registration import PICKLE_ADVICE, sibling_path, with_weights
 from vgd_kernel.features.serving.rows import plain, rows_of
 from vgd_kernel.features.serving.versions import Recipe, Version
 from vgd_kernel.model.errors import FlowError

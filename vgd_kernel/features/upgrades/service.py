@@ -3,26 +3,196 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import secrets
+import sqlite3
 import time
+from collections.abc import Callable, Iterable
 from typing import Annotated, Any
 
 from pydantic import Base64Bytes, BaseModel, ConfigDict, Field
 
+from vgd_kernel.features.deployments.control.machine_events import Restart
 from vgd_kernel.features.deployments.errors import UnknownWorkerError
+from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.rollouts.waves import SHARES, Waves
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.upgrades.driver import Driver
-from vgd_kernel.features.upgrades.progress import DeviceProgress, Upgrade
-from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel
+from vgd_kernel.features.environments.locks import Lock
+from vgd_kernel.features.environments.transfer import send_wheels
+from vgd_kernel.features.upgrades.eligibility import UPGRADE
+from vgd_kernel.features.upgrades.progress import UNDER_WAY, DeviceProgress, Upgrade
+from vgd_kernel.features.upgrades.release import Release, from_index, from_wheel, lock_for
 from vgd_kernel.features.upgrades.store import HISTORY, UpgradeTable
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import describe_labels
-from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
 
 Json = dict[str, Any]
+
+
+STEP_S = 1.0
+TRANSFERS = 16
+"""How many devices receive files at once."""
+
+MAX_INSTALLS = 3
+"""An installation that keeps killing the worker, such as by exhausting memory, is abandoned."""
+
+logger = logging.getLogger(__name__)
+
+
+class Driver:
+    """Drives one upgrade to completion. Call all methods on one event loop."""
+
+    def __init__(
+        self,
+        upgrade: Upgrade,
+        deployments: Deployments,
+        table: UpgradeTable,
+        cache: Cache,
+        is_busy: Callable[[], bool],
+    ) -> None:
+        """``is_busy`` says whether any upgrade is running or about to start."""
+        self.upgrade, self._is_busy = upgrade, is_busy
+        self._controller, self._table, self._cache = deployments.controller, table, cache
+        self._saved: object = None
+        self._saving, self._resolving = asyncio.Lock(), asyncio.Lock()
+        self._transfers = asyncio.Semaphore(TRANSFERS)
+        self._locks: dict[str, Lock] = {}  # most devices have the same needs
+
+    def look(self, passed_s: float = 0.0) -> dict[str, Link]:
+        links = {link.card.name: link for link in self._controller.links.values()}
+        cards = {name: link.card for name, link in links.items()}
+        if not self._is_busy():
+            self.upgrade.continue_for(cards)
+        self.upgrade.step(cards, passed_s)
+        return links
+
+    async def save(self) -> None:
+        """Store the upgrade if a state has changed."""
+        async with self._saving:
+            upgrade = self.upgrade
+            states = [(each.state, each.installs, each.flows) for each in upgrade.devices.values()]
+            facts = upgrade.state, upgrade.is_canceled, upgrade.waves.verdict, states
+            if facts != self._saved:
+                body = upgrade.model_dump_json()
+                await self._controller.leading.write(self._table.put, upgrade.id, body)
+                self._saved = facts
+
+    async def run(self) -> None:
+        """Continue until the result of every device is known and stored."""
+        tasks = TaskSet("upgrade")
+        turns: dict[str, asyncio.Task[None]] = {}
+        try:
+            while True:
+                await self._controller.leading.held()
+                links = self.look(STEP_S)
+                is_open = self.upgrade.is_open
+                try:
+                    await self.save()
+                except (sqlite3.Error, VgdError) as error:
+                    logger.warning("The upgrade waits until it can be stored: %s", error)
+                else:
+                    if not is_open:
+                        return
+                    for name in links.keys() & self.upgrade.named("lost", *UNDER_WAY):
+                        if name not in turns or turns[name].done():
+                            turns[name] = tasks.spawn(self._take_turn(links[name]))
+                await asyncio.sleep(STEP_S)
+        finally:
+            await tasks.close()
+
+    async def _take_turn(self, link: Link) -> None:
+        device = self.upgrade.devices[link.card.name]
+        try:
+            await self._advance(link, device)
+        except WorkerLostError:
+            return  # the next turn continues
+        except Exception as error:  # boundary: it becomes the device's result
+            if not isinstance(error, VgdError):
+                logger.exception("The upgrade of %s failed", link.card.name)
+            if device.state == "verifying" and link.card.version == self.upgrade.release.version:
+                device.reason = str(error)  # the old version decides, and reports later
+            else:
+                device.become("failed", str(error))
+
+    async def _ask(self, link: Link, step: str, **fields: Any) -> Any:
+        await self._controller.leading.held()
+        return await link.request(UPGRADE, upgrade=self.upgrade.id, step=step, **fields)
+
+    async def _advance(self, link: Link, device: DeviceProgress) -> None:
+        upgrade, name = self.upgrade, link.card.name
+        expected = None if device.flows is None else self._expected(link, device.flows)
+        status = await self._ask(link, "status", expected=expected, is_canceled=upgrade.is_canceled)
+        phase, reason = status["phase"], str(status.get("reason", ""))
+        device.version = link.card.version
+        if phase in ("upgraded", "failed", "rolled-back"):
+            device.become(phase, reason)
+            self._retry(device.flows or ())
+            logger.info("Upgrade of %s to %s: %s. %s", name, upgrade.release.version, phase, reason)
+        elif phase == "trial":
+            device.flows = status.get("flows", device.flows)
+            device.become("verifying", reason)
+        elif phase == "restarting":
+            device.reason = "restarting"
+        elif not upgrade.may_proceed:
+            if phase != "absent":
+                await self._ask(link, "discard")
+            device.become("canceled", "The upgrade stopped before it was restarted.")
+        elif phase == "installed":
+            device.become("verifying", "restarting")
+            await self.save()
+            times = upgrade.model_dump(include={"timeout_s", "soak_s"})
+            device.flows = await self._ask(link, "activate", **times)
+        elif phase == "absent":
+            delivery = asyncio.ensure_future(self._deliver(link, device))
+            try:
+                while upgrade.may_proceed and not delivery.done():
+                    await asyncio.wait([delivery], timeout=STEP_S)
+                if delivery.done():
+                    delivery.result()
+            finally:
+                await cancel_and_wait(delivery, ignore_errors=True)
+
+    def _retry(self, flows: Iterable[str]) -> None:
+        """Start the replicas again that have failed under a version that was rolled back."""
+        for copy in map(self._controller.machine.copy, flows):
+            if copy is not None and copy.phase == "failed":
+                self._controller.post(Restart(copy.id))
+
+    def _expected(self, link: Link, flows: Iterable[str]) -> dict[str, str]:
+        """Leave out the replicas that were stopped meanwhile, or run on another worker now."""
+        copies = filter(None, map(self._controller.machine.copy, flows))
+        return {
+            copy.id: copy.reason
+            for copy in copies
+            if copy.phase != "stopped"
+            and not (copy.phase == "running" and copy.address != link.card.address)
+        }
+
+    async def _deliver(self, link: Link, device: DeviceProgress) -> None:
+        def note(text: str) -> None:
+            device.reason = text
+
+        if device.installs >= MAX_INSTALLS:
+            raise FlowError(
+                f"The worker ended during the installation {MAX_INSTALLS} times. Check its log."
+            )
+        device.become("installing", "checking its packages")
+        release = self.upgrade.release
+        metadata = release.model_dump(include={"version", "python", "requires"})
+        needs = await self._ask(link, "plan", **metadata)
+        async with self._resolving:
+            if (lock := self._locks.get(repr(needs))) is None:
+                lock = self._locks[repr(needs)] = await lock_for(release, needs, self._cache)
+        present = await self._ask(link, "compare", lock=lock.to_json())
+        note("waiting for its download")
+        async with self._transfers:
+            await send_wheels(link, lock, self._cache, note, skip=present)
+        await self._ask(link, "install", lock=lock.to_json(), timeout_s=self.upgrade.timeout_s)
+        device.installs += 1
+        note("")
 
 
 class UnknownUpgradeError(FlowError):

@@ -22,11 +22,11 @@ from vgd_kernel.model.checks.connections import (
     check_links,
     check_loops,
     check_steps,
+    check_types,
 )
 from vgd_kernel.model.checks.ignored_fields import check_input_orders, ignored_fields
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
-from vgd_kernel.model.checks.types import check_types
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases

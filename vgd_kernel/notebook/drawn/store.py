@@ -24,7 +24,6 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
 from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.comms import create_comm
-from vgd_kernel.notebook.drawn.canvas_file import canvas_files
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
 from vgd_kernel.notebook.drawn.edits import count
@@ -41,6 +40,7 @@ from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.drawn.ownership import (
     Claimant,
     Ownership,
+    canvas_files,
     has_moved,
     in_any_of,
     in_notebook,

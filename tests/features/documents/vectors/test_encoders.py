@@ -12,8 +12,7 @@ from vgd_kernel.features.documents.model import (
     DEFAULT_RERANKER,
     EmbeddingChoice,
 )
-from vgd_kernel.features.documents.vectors.encoders import CrossEncoder, LocalEmbedder
-from vgd_kernel.features.documents.vectors.model_files import model_files
+from vgd_kernel.features.documents.vectors.encoders import CrossEncoder, LocalEmbedder, model_files
 from vgd_kernel.model.errors import FlowError
 
 pytestmark = pytest.mark.integration

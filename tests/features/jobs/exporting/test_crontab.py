@@ -7,7 +7,7 @@ from datetime import datetime
 import pytest
 
 from vgd_kernel.features.jobs.exporting import ExportError
-from vgd_kernel.features.jobs.exporting.crontab import interval_cron, portable_cron
+from vgd_kernel.features.jobs.exporting.plans import interval_cron, portable_cron
 from vgd_kernel.model.units.cron import read_cron
 
 

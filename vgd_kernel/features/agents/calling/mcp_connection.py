@@ -21,8 +21,12 @@ from mcp.shared.exceptions import ConnectionClosedError, SessionNotFoundError
 from referencing.exceptions import Unresolvable
 
 from vgd_kernel.features.agents.calling.mcp_process import TOO_LARGE
-from vgd_kernel.features.agents.calling.mcp_session import McpSession, as_data, listing
-from vgd_kernel.features.agents.calling.mcp_sign_in import SIGN_IN_TIMEOUT_S
+from vgd_kernel.features.agents.calling.mcp_session import (
+    SIGN_IN_TIMEOUT_S,
+    McpSession,
+    as_data,
+    listing,
+)
 from vgd_kernel.features.agents.calling.payloads import as_json
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchange, wire_failure
 from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large

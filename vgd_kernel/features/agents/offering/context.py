@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from vgd_kernel.features.agents.offering.audit import Audit
-from vgd_kernel.features.agents.offering.calls import Calls
+from vgd_kernel.features.agents.offering.calls import Audit, Calls
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context

@@ -10,8 +10,7 @@ from importlib import import_module
 from typing import Any
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.audit import Audit
-from vgd_kernel.features.agents.offering.calls import Calls
+from vgd_kernel.features.agents.offering.calls import Audit, Calls
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
 from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, STRICT_CARD, Offering
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError

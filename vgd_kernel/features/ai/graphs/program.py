@@ -14,12 +14,12 @@ from langgraph.types import Durability, Interrupt
 
 from vgd_kernel.engine.execution.graph_steps import GraphSteps, Outcome
 from vgd_kernel.features.ai.attachments import JUST_ATTACHED
+from vgd_kernel.features.ai.chat_models import OVERRIDES
 from vgd_kernel.features.ai.graph_model import is_drawn
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
 from vgd_kernel.features.ai.graphs.packing import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.nodes._turns import is_untrusted
-from vgd_kernel.features.ai.overrides import OVERRIDES
 from vgd_kernel.features.ai.step_totals import at_start, for_join, for_model
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.graphs import GraphShape

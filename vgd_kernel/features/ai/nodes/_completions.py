@@ -15,6 +15,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
+from vgd_kernel.features.ai.chat_models import OVERRIDES, read_overrides
 from vgd_kernel.features.ai.nodes._chat_backend import (
     IMAGE_BYTES,
     MAX_TURNS,
@@ -26,7 +27,6 @@ from vgd_kernel.features.ai.nodes._chat_page import BODY_S, MAX_REQUESTS
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import MAX_RESPONSE_CHARS, ChatTurn, Json
 from vgd_kernel.features.ai.nodes.graph_step import GraphStep
-from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError

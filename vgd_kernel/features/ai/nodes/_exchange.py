@@ -10,10 +10,17 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from vgd_kernel.features.ai.attachments import attachment_turns
-from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Turn, Usage
+from vgd_kernel.features.ai.chat_models import (
+    OVERRIDES,
+    ModelClient,
+    ModelError,
+    Reply,
+    Turn,
+    Usage,
+    read_overrides,
+)
 from vgd_kernel.features.ai.nodes._model_nodes import replace_question, report
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
-from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.llm.sessions import Sessions, session_of

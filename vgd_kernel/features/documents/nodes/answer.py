@@ -6,11 +6,10 @@ import re
 from collections.abc import Sequence
 
 from vgd_kernel.features.ai.attachments import quotation
-from vgd_kernel.features.ai.chat_models import Turn, Usage, model_client
+from vgd_kernel.features.ai.chat_models import OVERRIDES, Turn, Usage, model_client, read_overrides
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
 from vgd_kernel.features.ai.nodes._turns import system_turns
-from vgd_kernel.features.ai.overrides import OVERRIDES, read_overrides
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.features.documents.model import Document, citation, documents_of
 from vgd_kernel.features.documents.nodes._follow_ups import Memory, without_citations

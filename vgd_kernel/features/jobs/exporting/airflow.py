@@ -13,8 +13,7 @@ from importlib.resources import files
 from string import Template
 from typing import Any
 
-from vgd_kernel.features.jobs.exporting.crontab import portable_cron
-from vgd_kernel.features.jobs.exporting.plans import all_notes
+from vgd_kernel.features.jobs.exporting.plans import all_notes, portable_cron
 from vgd_kernel.features.jobs.exporting.workflow import (
     Export,
     Step,

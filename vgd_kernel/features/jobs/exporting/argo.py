@@ -17,8 +17,7 @@ from typing import Any
 
 import yaml
 
-from vgd_kernel.features.jobs.exporting.crontab import interval_cron, portable_cron
-from vgd_kernel.features.jobs.exporting.plans import all_notes
+from vgd_kernel.features.jobs.exporting.plans import all_notes, interval_cron, portable_cron
 from vgd_kernel.features.jobs.exporting.workflow import (
     Export,
     ExportError,

@@ -1,4 +1,4 @@
-"""REST routes for the runs, logs and backfills of jobs, and for the calendar."""
+"""REST routes for the runs, logs and backfills of jobs, for events, and for the calendar."""
 
 from __future__ import annotations
 
@@ -18,6 +18,22 @@ MAX_DAYS = 370
 
 LAST = 1e11
 """The year 5138."""
+
+
+class EventBody(Body):
+    """A message."""
+
+    topic: str = Field(min_length=1)
+    payload: Any = None
+
+
+class EventsHandler(VGDHandler):
+    @allowed("jobs:run")
+    async def post(self) -> None:
+        """Run the jobs that wait for a message on this topic."""
+        body = self.body(EventBody)
+        runs = await (await self.platform())[Schedule].happened(body.topic, body.payload)
+        await answer(self, {"runs": [run.model_dump(mode="json") for run in runs]}, 202)
 
 
 class RunBody(Body):
@@ -177,6 +193,7 @@ class ComingHandler(VGDHandler):
 
 
 ROUTES = [
+    ("/events", EventsHandler),
     ("/jobs/{id}/backfills", BackfillsHandler),
     ("/jobs/{id}/backfills/{backfill}/cancel", CancelBackfillHandler),
     ("/jobs/{id}/retry-check", RetryCheckHandler),
