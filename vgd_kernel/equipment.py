@@ -3,8 +3,6 @@
 A feature adds its own with ``services(settings)`` in its ``run_services.py``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache, partial
 from pathlib import Path

@@ -6,8 +6,6 @@ file name, and imported only by the process that needs them.
 ``notebooks/reference/writing-features.md`` lists them.
 """
 
-from __future__ import annotations
-
 import importlib
 import os
 import sys

@@ -7,8 +7,6 @@ the notebook to the metadata of the requests (see `vgd_kernel.notebook.drawn.not
 papermill imports this module through an entry point, so it must stay cheap to import.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from pathlib import Path

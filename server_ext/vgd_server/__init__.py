@@ -1,7 +1,5 @@
 """The Jupyter server extension of VisualGridDev: REST and WebSocket under ``/vgd/api``."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import vgd_kernel._moved_modules  # noqa: F401 - finds old paths, such as vgd_server.hub

@@ -1,7 +1,5 @@
 """The Jupyter extension app: registers the handlers, and starts and stops the platform."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import threading

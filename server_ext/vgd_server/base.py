@@ -1,7 +1,5 @@
 """The base class of the REST handlers: request parsing, platform access and JSON errors."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -1,7 +1,5 @@
 """Lists the flow files below a server's root folder."""
 
-from __future__ import annotations
-
 import logging
 import os
 from collections import deque

@@ -4,8 +4,6 @@ Reads an order (`vgd_kernel.services.headless.HeadlessConfig`) from the first li
 input, writes ``{"url"}`` to standard output when it listens, and ends when standard input does.
 """
 
-from __future__ import annotations
-
 import contextlib
 import gc
 import json

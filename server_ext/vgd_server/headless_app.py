@@ -1,7 +1,5 @@
 """A minimal Jupyter server with only this extension, which exits with its parent process."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import binascii

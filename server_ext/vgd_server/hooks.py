@@ -1,7 +1,5 @@
 """The hooks through which features extend the Jupyter server, apart from routes."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Hashable, Iterable
 from functools import cache
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ A feature's ``openapi.yaml`` adds ``paths`` and ``components`` to the core's. It
 components of the core and of the features that it requires.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from importlib.resources import files

@@ -1,7 +1,5 @@
 """Resolves a request's user and permissions from Jupyter's identity provider and settings."""
 
-from __future__ import annotations
-
 import getpass
 import json
 import re

@@ -1,7 +1,5 @@
 """`PlatformManager`: starts a server's platform, or finds the process that already runs it."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

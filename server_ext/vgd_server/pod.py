@@ -4,8 +4,6 @@ It is a headless server without a parent: Kubernetes restarts it and stops it wi
 token is ``VGD_SERVER_TOKEN``, which flows cannot see.
 """
 
-from __future__ import annotations
-
 import argparse
 import logging
 import sys

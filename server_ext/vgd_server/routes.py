@@ -4,8 +4,6 @@ A module lists its path templates below ``/vgd/api`` in ``ROUTES``, each with it
 for Tornado that are no part of the REST API go in ``SERVER_ROUTES``.
 """
 
-from __future__ import annotations
-
 import importlib
 import pkgutil
 import re

@@ -1,7 +1,5 @@
 """``vgd check FILE``: validate a flow without starting it."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from collections.abc import Iterator

@@ -3,8 +3,6 @@
 The script includes every command and option, so pressing Tab does not start Python.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import re

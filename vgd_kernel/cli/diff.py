@@ -1,7 +1,5 @@
 """``vgd diff A B``: show the differences between two flow files."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

@@ -1,7 +1,5 @@
 """``vgd doctor``: check that this installation works."""
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import json

@@ -1,7 +1,5 @@
 """``vgd draw FILE``: render a flow as SVG."""
 
-from __future__ import annotations
-
 import argparse
 import json
 from pathlib import Path

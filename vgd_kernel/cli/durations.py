@@ -1,7 +1,5 @@
 """Argument types for durations; each is named after the unit of a bare number and of its result."""
 
-from __future__ import annotations
-
 import argparse
 import math
 from functools import partial

@@ -1,7 +1,5 @@
 """Reads the flow file that a command-line argument names."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

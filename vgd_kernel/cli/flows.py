@@ -1,7 +1,5 @@
 """``vgd flows list|get|put``: list, download and upload the flow files of a server or space."""
 
-from __future__ import annotations
-
 import argparse
 from http import HTTPStatus
 from pathlib import Path

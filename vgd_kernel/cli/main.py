@@ -10,8 +10,6 @@ commands under the `overview.HEADINGS` of ``vgd --help``.
 Exit codes: 0 success, 1 completed with problems, 2 rejected (nothing was started or changed).
 """
 
-from __future__ import annotations
-
 import argparse
 import importlib
 import io

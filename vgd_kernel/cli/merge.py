@@ -4,8 +4,6 @@ git config merge.flow.driver "vgd merge %O %A %B"
 echo "*.flow.json merge=flow" >> .gitattributes
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """``vgd new node-package NAME``: scaffold a package of node types."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import shlex

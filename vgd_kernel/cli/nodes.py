@@ -1,7 +1,5 @@
 """``vgd nodes``: list the installed node types, or show one."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

@@ -1,7 +1,5 @@
 """Command-line options that several commands share: ``KEY=VALUE`` pairs and ``--numbers``."""
 
-from __future__ import annotations
-
 import argparse
 from collections.abc import Mapping
 

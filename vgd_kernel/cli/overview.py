@@ -1,7 +1,5 @@
 """The help of ``vgd`` itself, which a generated index provides without importing any command."""
 
-from __future__ import annotations
-
 import argparse
 import pkgutil
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """A progress bar for slow operations: a widget in a notebook, a line in a terminal."""
 
-from __future__ import annotations
-
 import sys
 import time
 from types import TracebackType

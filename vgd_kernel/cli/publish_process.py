@@ -3,8 +3,6 @@
 It runs in the package's folder, with the wheel first on Python's path.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

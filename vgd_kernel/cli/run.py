@@ -1,7 +1,5 @@
 """``vgd run FILE``: run a flow in this process."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """``vgd sandbox``: show this machine's sandbox level, and view or change a flow's grants."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """``vgd secret list|set|rm``: list, set and remove the secrets of nodes, by name."""
 
-from __future__ import annotations
-
 import argparse
 import getpass
 import sys

@@ -5,8 +5,6 @@ Python waits for threads in endless loops. Interpreter finalization can hang too
 killed in the middle of a garbage collection, and finalizers can do anything. So it is skipped.
 """
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import atexit

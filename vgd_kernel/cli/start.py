@@ -1,7 +1,5 @@
 """The ``vgd`` program: answers ``--help`` at once, and imports `main` for anything else."""
 
-from __future__ import annotations
-
 import gc
 import sys
 

@@ -4,8 +4,6 @@ A name with ``ESC`` could recolor or clear the screen, and one with a line break
 row. Such characters are shown as Python escapes: ``\x1b``. JSON output does its own escaping.
 """
 
-from __future__ import annotations
-
 import re
 import sys
 

@@ -1,7 +1,5 @@
 """``vgd test FILE...``: run the test cases of flows."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -1,7 +1,5 @@
 """Serializes a failed message for a deployment's dead-letter queue, with secrets redacted."""
 
-from __future__ import annotations
-
 import base64
 import json
 import time

@@ -5,8 +5,6 @@ for canvases and other programs. This encoding is sent alongside it, so that a n
 original value. Nothing is unpickled.
 """
 
-from __future__ import annotations
-
 import base64
 import datetime
 import io

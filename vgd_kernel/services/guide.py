@@ -1,7 +1,5 @@
 """Locates the guide's notebooks in the checkout or the installed package."""
 
-from __future__ import annotations
-
 from importlib.metadata import files
 from pathlib import Path
 

@@ -4,8 +4,6 @@ Its standard input is a pipe from the parent. The first line is its configuratio
 the pipe closes, however the parent exits.
 """
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import contextlib

@@ -4,8 +4,6 @@ Only the process of a job's run does this, when the run is stopped. Everywhere e
 stops kills its process and abandons its thread.
 """
 
-from __future__ import annotations
-
 import asyncio
 from typing import Protocol
 from weakref import WeakSet

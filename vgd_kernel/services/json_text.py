@@ -1,7 +1,5 @@
 """Fast JSON parsing and writing that accepts every string and number that JavaScript does."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A lazy proxy, so that rarely used services are imported and created on first use."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache, partial
 from typing import Any

@@ -3,8 +3,6 @@
 It is in the core so that workers also run without the libp2p feature.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Detects the local time zone, and applies it to schedules and times that specify none."""
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Mapping

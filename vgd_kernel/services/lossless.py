@@ -5,8 +5,6 @@ description. This module builds on its format for values that replace the origin
 unpickles anything or imports a module that the data names.
 """
 
-from __future__ import annotations
-
 import base64
 import collections
 import datetime

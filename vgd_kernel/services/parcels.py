@@ -6,8 +6,6 @@ DataFrames and Series, and open HTTP requests, which the receiver can respond to
 Decoding never runs code.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import chain

@@ -1,7 +1,5 @@
 """Converts a node's output to and from a pin in a flow file; see `model.document.pins`."""
 
-from __future__ import annotations
-
 import base64
 import json
 import zlib

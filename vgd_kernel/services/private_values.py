@@ -4,8 +4,6 @@ The engine's own clones of tables are shallow, and pandas protects those only ag
 ways of writing. That is not enough for a user's variable or for a result that is used again.
 """
 
-from __future__ import annotations
-
 import copy
 import datetime
 import decimal

@@ -1,7 +1,5 @@
 """Redacts secrets from a process's stdout and stderr, and remembers recent output."""
 
-from __future__ import annotations
-
 import io
 import sys
 from collections import deque

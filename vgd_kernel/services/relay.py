@@ -4,8 +4,6 @@ A space runs under a user's account, so it never gets those credentials. It gets
 request, with a token that is valid only for that space and purpose.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Discovers the Jupyter server, JupyterHub or space that a process belongs to."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -4,8 +4,6 @@ A server that shares a folder writes a file there with the folder's state as com
 that other processes can wait for their changes to be committed.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 A kernel may be in another environment than the server that runs its deployments and jobs.
 """
 
-from __future__ import annotations
-
 import hashlib
 import platform
 import sys

@@ -4,8 +4,6 @@ A snapshot is ``NAME:1:DATA``, where the data is the `lossless` JSON of the valu
 base64. Reading it unpickles nothing.
 """
 
-from __future__ import annotations
-
 import base64
 import json
 import zlib

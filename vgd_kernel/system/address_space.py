@@ -1,7 +1,5 @@
 """Support for ``ulimit -v``, which also counts address space that allocators only reserve."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import os

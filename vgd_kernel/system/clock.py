@@ -1,7 +1,5 @@
 """Portable clocks: the time since boot, and dates before 1970."""
 
-from __future__ import annotations
-
 import sys
 import time
 from datetime import UTC, datetime, timedelta

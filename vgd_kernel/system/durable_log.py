@@ -13,8 +13,6 @@ next record is found by the segment's random mark. A power failure can take the 
 repeats items but loses none. Memory use depends only on the number of segments.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import re

@@ -1,7 +1,5 @@
 """Detects a text file's encoding from its byte order mark or its content."""
 
-from __future__ import annotations
-
 import codecs
 import re
 from collections import Counter

@@ -3,8 +3,6 @@
 Windows neither replaces, renames nor deletes a file that is open.
 """
 
-from __future__ import annotations
-
 import contextlib
 import errno
 import json

@@ -3,8 +3,6 @@
 Other code checks for a capability, never for the name of the system.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import sys

@@ -6,8 +6,6 @@ whose own name was pointed at this machine (DNS rebinding) by its ``Host`` heade
 ``Origin`` and ask for an IP address or for ``localhost``. Malformed headers are refused.
 """
 
-from __future__ import annotations
-
 import ipaddress
 import ssl
 import sys

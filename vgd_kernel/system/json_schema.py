@@ -1,7 +1,5 @@
 """Parses JSON Schemas and creates their validators, without jsonschema's slow first import."""
 
-from __future__ import annotations
-
 import importlib
 import json
 from collections.abc import Mapping

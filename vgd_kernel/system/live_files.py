@@ -5,8 +5,6 @@ closing it drops every POSIX lock that the process holds on it. Another process 
 that this one still commits to (https://sqlite.org/howtocorrupt.html).
 """
 
-from __future__ import annotations
-
 import errno
 import hashlib
 import sqlite3

@@ -1,7 +1,5 @@
 """Platform rules for file names, paths, file URIs and command lines."""
 
-from __future__ import annotations
-
 import os
 import re
 import shlex

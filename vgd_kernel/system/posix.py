@@ -5,8 +5,6 @@ That is the sandbox, and what only root does. Such modules must still import on 
 ``mypy --platform win32`` enforces.
 """
 
-from __future__ import annotations
-
 import sys
 from contextlib import suppress
 from importlib import import_module

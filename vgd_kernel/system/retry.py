@@ -1,7 +1,5 @@
 """Retry delays: exponential backoff and the ``Retry-After`` header."""
 
-from __future__ import annotations
-
 import re
 
 

@@ -4,8 +4,6 @@ A frame is a four-byte length followed by that many bytes. The length is big-end
 and little-endian between the processes of one machine. Each protocol chooses its own encoding.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 from collections.abc import Callable, Hashable, Iterator

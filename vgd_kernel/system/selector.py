@@ -1,7 +1,5 @@
 """Waiting for sockets and pipes. Windows has no ``poll``, and its usual loop no ``add_reader``."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import select

@@ -4,8 +4,6 @@ On Windows, `os.kill` ends a process without running its handlers, so a worker c
 state. There, a process that handles a signal waits for a named event, which `send_signal` sets.
 """
 
-from __future__ import annotations
-
 import _thread
 import atexit
 import os

@@ -13,8 +13,6 @@ random values come in as parameters. The number of changed rows is recorded with
 that differs is noticed.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import threading
 import time

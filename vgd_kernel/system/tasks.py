@@ -1,7 +1,5 @@
 """Helpers for asyncio: sets of background tasks, cancellation, timeouts and periodic work."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Coroutine

@@ -6,8 +6,6 @@ keeps the directory that it was started in. macOS and Windows have no such call,
 default seccomp profile denies it.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import sys

@@ -1,7 +1,5 @@
 """REST routes that list, check, read, write and delete flow files via the contents manager."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -1,7 +1,5 @@
 """The REST route that serves the guide notebooks bundled with the package."""
 
-from __future__ import annotations
-
 import asyncio
 from base64 import b64encode
 

@@ -1,7 +1,5 @@
 """The REST route for the current user's identity and permissions."""
 
-from __future__ import annotations
-
 from vgd_server.access import allowed, permissions
 from vgd_server.base import VGDHandler
 from vgd_server.people import person_of

@@ -1,7 +1,5 @@
 """The REST route that reports renamed, moved and deleted files; see `vgd_server.moves`."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The REST route that lists the installed node types."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterable
 from os.path import isdir

@@ -3,8 +3,6 @@
 Secrets are stored both here, for this user's notebook runs, and where the deployments run.
 """
 
-from __future__ import annotations
-
 import asyncio
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The REST route for the package versions that deployments and jobs run with."""
 
-from __future__ import annotations
-
 import asyncio
 
 from vgd_kernel.services.software import software

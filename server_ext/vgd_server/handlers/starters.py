@@ -1,7 +1,5 @@
 """REST routes for the starter flow templates."""
 
-from __future__ import annotations
-
 import asyncio
 
 from tornado import web

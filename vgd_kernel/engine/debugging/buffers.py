@@ -1,7 +1,5 @@
 """A cache of previewed values and a message buffer, both of which evict their oldest items."""
 
-from __future__ import annotations
-
 import itertools
 from collections import OrderedDict, deque
 from collections.abc import Iterator, Sequence

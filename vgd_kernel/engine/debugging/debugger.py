@@ -5,8 +5,6 @@ location wait in order behind a held one. The rest of the run continues, unless 
 `Debugger.pause` pauses the whole queue.
 """
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ See `vgd_kernel.model.runtime.hooks` for the API. The hot path never checks for 
 last.
 """
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
 from dataclasses import dataclass

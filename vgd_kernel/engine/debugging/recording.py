@@ -4,8 +4,6 @@ A recording can be saved, loaded, stepped through in both directions, and turned
 `vgd_kernel.testing.replay` replays its inputs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any, Literal, Self

@@ -10,8 +10,6 @@ queued, those of the fullest flow are dropped, and its node with the longest que
 that multiplies messages thus ends with a named error before memory runs out.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sys

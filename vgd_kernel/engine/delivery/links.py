@@ -4,8 +4,6 @@ Source: Node-RED, ``linkcallTargets`` in ``nodes/index.js``. A target is an ID. 
 also be the unique name of a link in node on the same tab, or else outside of subflows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from itertools import chain
 from typing import Any

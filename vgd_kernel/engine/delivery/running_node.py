@@ -1,7 +1,5 @@
 """`RunningNode`: a node in a run, with its plan, compiled input and outputs, and counters."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from types import CellType

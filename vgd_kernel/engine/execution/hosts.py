@@ -1,7 +1,5 @@
 """Connects a run to the Node.js host of its community nodes (`model.catalog.community`)."""
 
-from __future__ import annotations
-
 import asyncio
 import math
 from collections.abc import Callable, Collection, Coroutine, Iterable, Iterator, Mapping

@@ -1,7 +1,5 @@
 """`World`, the container for the nodes and the components of a run."""
 
-from __future__ import annotations
-
 import random
 from collections.abc import (
     Awaitable,

@@ -5,8 +5,6 @@ except those created by user code and some libraries. A process that only runs f
 freeze everything that a deployment creates, and run a full collection only occasionally.
 """
 
-from __future__ import annotations
-
 import asyncio
 import gc
 from collections.abc import Callable

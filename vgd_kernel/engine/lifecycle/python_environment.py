@@ -1,7 +1,5 @@
 """Opens the Python environment that a flow declares, and finds the nodes that cannot use it."""
 
-from __future__ import annotations
-
 import inspect
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any

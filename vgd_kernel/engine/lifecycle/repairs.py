@@ -1,7 +1,5 @@
 """Repairs to a run that need no deployment: restart a node, pause a tab, change a limit."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -4,8 +4,6 @@ Node-RED gives each node 15 seconds to close. Here all nodes share `STOP_LIMIT_S
 deployment can move quickly. Whatever does not finish in time is logged and abandoned.
 """
 
-from __future__ import annotations
-
 import asyncio
 import inspect
 from collections.abc import Awaitable, Collection

@@ -1,7 +1,5 @@
 """Message and error counts of nodes, and their incremental tracking."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from itertools import chain, islice

@@ -10,8 +10,6 @@ replaces the previous `Run.engines`. A run in a kernel adds its ``verdict`` when
 The kernel's widget and the server's WebSocket send the same frames, at most `FRAMES_PER_SECOND`.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Set
 from operator import itemgetter

@@ -4,8 +4,6 @@ Nodes keep their counts across in-place deployments. The meter records them at e
 that a reading can start at 0 and a revision is never blamed for its predecessor.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable, Collection, Mapping, Sequence
 from typing import Any

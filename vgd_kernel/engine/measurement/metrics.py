@@ -5,8 +5,6 @@ Counts are exact. Durations and sizes are sampled (see `sampling`), so the value
 `account` estimates the memory and CPU time of each flow (tab).
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import asdict, dataclass, field

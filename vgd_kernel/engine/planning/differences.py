@@ -6,8 +6,6 @@ refers to a changed node (usually a config node) is changed too. A change inside
 its instances, and a change of a tab's environment restarts the tab.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from itertools import compress, islice

@@ -28,8 +28,6 @@ order, and all observable nodes are at the same distance. (Errors of plain nodes
 listens to in this case, may be logged earlier.)
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter, defaultdict
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Formats errors for logs, traces and catch nodes."""
 
-from __future__ import annotations
-
 import traceback
 
 from vgd_kernel.model.errors import FlowError, RequestError

@@ -15,8 +15,6 @@ An inferred fault clears when the node sends a message or sets a status that is 
 Nothing here runs per message: counters are compared when faults are requested.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from importlib import machinery

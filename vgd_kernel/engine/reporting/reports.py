@@ -1,7 +1,5 @@
 """Dispatches a run's events, statuses and errors to observers and listening nodes."""
 
-from __future__ import annotations
-
 import logging
 import traceback
 from collections.abc import Callable, Mapping

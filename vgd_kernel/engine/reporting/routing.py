@@ -7,8 +7,6 @@ enclosing flow, as a report of the instance. Source: Node-RED, ``handleError``, 
 ``handleComplete`` in ``flows/Flow.js`` and ``flows/Subflow.js``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any

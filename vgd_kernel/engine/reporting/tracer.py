@@ -9,8 +9,6 @@ Anything that a node sends while handling such a message, or later with the same
 the trace. The newest spans stay in memory, so a canvas needs no tracing backend.
 """
 
-from __future__ import annotations
-
 import random
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping

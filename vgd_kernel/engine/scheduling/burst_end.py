@@ -6,8 +6,6 @@ the new end of the queue. Messages that wait elsewhere (in tasks, in a switch th
 not followed.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

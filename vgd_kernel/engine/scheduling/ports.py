@@ -4,8 +4,6 @@ All ports wired to a node share one closure cell that holds its target. `Inbox.b
 cell, so taps cost nothing while there are none.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Sequence
 from itertools import count
 from types import CellType

@@ -20,8 +20,6 @@ Chunks shrink while nodes are slow, so a slow node cannot block the loop for mor
 messages. Some chunks are timed (`sampling`).
 """
 
-from __future__ import annotations
-
 import sys
 from collections import Counter, deque
 from collections.abc import Callable, Collection, Iterator, Sequence

@@ -1,7 +1,5 @@
 """Estimates the memory size of a message in a microsecond or two."""
 
-from __future__ import annotations
-
 from sys import getsizeof
 from typing import Any
 

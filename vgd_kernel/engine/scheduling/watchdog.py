@@ -21,8 +21,6 @@ signal handler is such a point. So a process whose main thread runs flows gets a
 the network.
 """
 
-from __future__ import annotations
-
 import ctypes
 import operator
 import threading

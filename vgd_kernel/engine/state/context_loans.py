@@ -6,8 +6,6 @@ owner at a time and is transferred only when both sides use it. The stores hold 
 Node.js saved, which is what snapshots, backends and the next Node.js process get.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ They follow Node-RED when the flow changes: `clean` removes the data of deleted 
 every store, and `forget_node` removes a stopped node's in-memory data.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMapping
 from itertools import islice

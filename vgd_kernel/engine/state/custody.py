@@ -17,8 +17,6 @@ cannot be stored leaves a placeholder, so that the next run counts its loss.
 Tracking is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import deque
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping

@@ -7,8 +7,6 @@ The fingerprint identifies the entry that a state belongs to. A state is not res
 whose settings have changed; its position, group and wires do not count.
 """
 
-from __future__ import annotations
-
 import datetime
 import hashlib
 import json

@@ -8,8 +8,6 @@ A package adds a protocol by an entry point that names a `Connect`::
     amqp = "my_package:AmqpConnection"        # serves amqp://…
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol

@@ -9,8 +9,6 @@ A config node opens a `Link` to its target; the nodes that use it call through t
 The nouns are those of `vgd_kernel.features.agents.calls`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from contextlib import AbstractAsyncContextManager
 from typing import Any, Protocol, runtime_checkable

@@ -1,7 +1,5 @@
 """Chat attachments: their type, the interface that reads them, and their prompt format."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from typing import Any, NamedTuple, Protocol, runtime_checkable

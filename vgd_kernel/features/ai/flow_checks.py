@@ -1,7 +1,5 @@
 """Flow checks for chat models without an API key, and wires that bypass a graph's start."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 
 from vgd_kernel.features.ai.graph_model import is_drawn, side_entrances

@@ -6,8 +6,6 @@ the edges of the graph. `cut_wires` leads each of their outputs to a hidden ``gr
 which reports to the graph and hands messages on to the wires that leave it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol, runtime_checkable

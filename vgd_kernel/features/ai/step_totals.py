@@ -4,8 +4,6 @@ A message lists each answer that led to it under a unique key, so that those fro
 count once where its branches meet.
 """
 
-from __future__ import annotations
-
 import secrets
 from collections import defaultdict
 from collections.abc import Sequence

@@ -1,7 +1,5 @@
 """Lets `Flow.chat_model` take its options and headers as dictionaries."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

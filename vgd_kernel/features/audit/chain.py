@@ -4,8 +4,6 @@ The hash is the SHA-256 of the entry's JSON, with sorted keys and without the ha
 truncation of the log, store the last hash elsewhere.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping

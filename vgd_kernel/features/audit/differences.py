@@ -4,8 +4,6 @@ An audit log is retained for years and read by people who may not see secrets. A
 hidden if it is a stored secret, if its field is named like one, or if it mentions one.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

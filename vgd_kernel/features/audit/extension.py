@@ -5,8 +5,6 @@ therefore report the change in a response header to the hub's service, whose log
 cannot write.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -4,8 +4,6 @@ All servers of a state folder share one file under a lock. A dedicated thread wr
 that requests do not wait for the disk. Pending entries are flushed when the process exits.
 """
 
-from __future__ import annotations
-
 import asyncio
 import itertools
 import json

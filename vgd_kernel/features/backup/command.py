@@ -1,7 +1,5 @@
 """Runs ``vgd backup`` as a subprocess, for callers that have databases open."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import signal

@@ -4,8 +4,6 @@ Each block is a separate gzip member with its own checksum, so several cores can
 Concatenated members form one gzip file (RFC 1952, section 2.2).
 """
 
-from __future__ import annotations
-
 import gzip
 import os
 import zlib

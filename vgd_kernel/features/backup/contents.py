@@ -1,7 +1,5 @@
 """Selects the directories that go into the backup of a folder, a space or a hub."""
 
-from __future__ import annotations
-
 import sqlite3
 from collections.abc import Iterator
 from dataclasses import dataclass

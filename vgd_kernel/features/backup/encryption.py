@@ -5,8 +5,6 @@ Each 64 KiB chunk is authenticated with its number and a last-chunk flag, so a m
 file does not decrypt.
 """
 
-from __future__ import annotations
-
 import base64
 import hmac
 import io

@@ -1,7 +1,5 @@
 """Lists the files of each backup part in order, and applies the exclusions."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Collection, Iterator, Sequence
 from fnmatch import fnmatchcase

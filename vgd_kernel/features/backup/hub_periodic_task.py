@@ -1,7 +1,5 @@
 """Runs a hub's scheduled backups in its service."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -4,8 +4,6 @@ An archive is a standard gzipped tar file. Its first member is the manifest, its
 the end, and each *part* in between is a folder named after the part.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import dataclass

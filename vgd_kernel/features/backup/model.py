@@ -1,7 +1,5 @@
 """Backup options, and the service protocol that the backup node uses."""
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 from pydantic import BaseModel, ConfigDict, Field

@@ -4,8 +4,6 @@ A folder or space uses an ordinary job with a *backup* node. A hub backup needs 
 privileges, which no job has, so the service follows a plan file in its folder.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, ValidationError

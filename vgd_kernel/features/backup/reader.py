@@ -1,7 +1,5 @@
 """Reads a backup archive sequentially, and validates it as untrusted input."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import tarfile

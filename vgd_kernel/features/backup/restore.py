@@ -4,8 +4,6 @@ Everything is first unpacked and checked in hidden folders (`Stage`). Renames th
 and are undone if one of them fails or is interrupted.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import shutil

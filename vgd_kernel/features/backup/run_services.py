@@ -1,7 +1,5 @@
 """Provides the `Backups` service to the backup node."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.features.backup.model import Backups

@@ -4,8 +4,6 @@ A path from the archive is never written without the user's consent. A part goes
 folder, to the account's state folder, or where ``--move`` says.
 """
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass

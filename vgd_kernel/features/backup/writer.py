@@ -1,7 +1,5 @@
 """Writes a backup archive. Older archives are deleted only after the new one is complete."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

@@ -1,7 +1,5 @@
 """A server's stored state about a device. No I/O or clock; times are Unix timestamps."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Mapping

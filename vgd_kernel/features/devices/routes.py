@@ -1,7 +1,5 @@
 """REST routes that list and manage devices."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """Sets up the device registry and its metrics in a server."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

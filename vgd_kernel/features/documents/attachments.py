@@ -1,7 +1,5 @@
 """Implements `AttachmentReader`: reads a chat upload as *load* and *chunk* would."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from vgd_kernel.features.ai.attachments import Attachment

@@ -10,8 +10,6 @@ search returned; it also has ``citation``, ``distance`` and ``score``.
 The services block: nodes call them in a workplace, never on the loop.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field

@@ -1,7 +1,5 @@
 """Registers the run services for reading documents and for vector stores."""
 
-from __future__ import annotations
-
 from vgd_kernel.features.ai.attachments import AttachmentReader
 from vgd_kernel.features.documents.model import DocumentReader, Vectors
 from vgd_kernel.features.documents.vectors.service import SharedVectors

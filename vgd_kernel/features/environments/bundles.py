@@ -1,7 +1,5 @@
 """Collects a flow's declared packages and files into a bundle: a lock, and file hashes."""
 
-from __future__ import annotations
-
 import glob
 import sys
 from collections.abc import Callable, Iterable, Iterator

@@ -10,8 +10,6 @@
 An entry appears in one step and never changes. Its modification time is its last use.
 """
 
-from __future__ import annotations
-
 import hashlib
 import os
 import re

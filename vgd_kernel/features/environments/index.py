@@ -1,7 +1,5 @@
 """Resolves requirements and downloads wheels; the only module that needs a package index."""
 
-from __future__ import annotations
-
 import asyncio
 import netrc
 import os

@@ -4,8 +4,6 @@ Each account stores one lock for each list of requirements. Creating that lock n
 its existence records that consent.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 from contextlib import suppress

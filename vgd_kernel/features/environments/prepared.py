@@ -1,7 +1,5 @@
 """Builds the Python environment of a bundle on this machine, and opens it for a run."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Settings of Python environments."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator

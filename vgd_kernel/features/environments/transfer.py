@@ -1,7 +1,5 @@
 """The server's side of sending files to a worker's cache; `worker_part` receives them."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import time

@@ -1,7 +1,5 @@
 """Finds and runs uv."""
 
-from __future__ import annotations
-
 import asyncio
 import re
 import shutil

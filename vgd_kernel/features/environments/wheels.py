@@ -1,7 +1,5 @@
 """Installs the wheels of a lock, with uv or by unpacking them."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import shutil

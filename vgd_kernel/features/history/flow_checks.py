@@ -1,7 +1,5 @@
 """The flow check that warns about invalid history settings."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from vgd_kernel.model.checks.view import View, make_problem

@@ -1,7 +1,5 @@
 """The history of jobs: finds and opens the stored flows of a run, and retries failed runs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import os

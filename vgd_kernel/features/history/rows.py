@@ -1,7 +1,5 @@
 """Flattens history responses into rows, for tables in Python and on the command line."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Creates and checks system accounts, for a hub that runs as root."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import sys

@@ -5,8 +5,6 @@ three is set, it rebuilds ``bind_url`` from all three, and the default of ``ip``
 So ``base_url`` beside a ``bind_url`` on loopback would open the hub to the network.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 from urllib.parse import urlsplit

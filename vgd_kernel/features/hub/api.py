@@ -5,8 +5,6 @@ change without a restart, even on the admin page or through an identity provider
 does not return at the next start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import dataclass
 from typing import Any

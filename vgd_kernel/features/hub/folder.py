@@ -11,8 +11,6 @@
     run/                   the running process and its log
 """
 
-from __future__ import annotations
-
 import secrets
 from dataclasses import dataclass
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Lists, reads, writes and deletes a group space's files for the API. All calls block."""
 
-from __future__ import annotations
-
 from pathlib import Path, PurePosixPath
 from typing import Any
 

@@ -8,8 +8,6 @@ A route is closed to guests unless it declares ``@allowed(permission, share=...)
 - ``"form"``: a request from the job form. It must name the file of a job that the guest may edit.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

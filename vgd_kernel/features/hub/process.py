@@ -4,8 +4,6 @@ During a restart, the service stops its spaces but not their workers, which keep
 until the new spaces adopt them. Users' servers and kernels also keep running.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

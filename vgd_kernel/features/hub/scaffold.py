@@ -1,7 +1,5 @@
 """Creates a hub's folder for ``vgd hub init``."""
 
-from __future__ import annotations
-
 import shutil
 import socket
 from collections.abc import Iterator

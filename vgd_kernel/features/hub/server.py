@@ -1,7 +1,5 @@
 """Sets up usage metering and limits in a server; each space of a hub enforces its own."""
 
-from __future__ import annotations
-
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.service import Deployments

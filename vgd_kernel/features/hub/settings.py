@@ -1,7 +1,5 @@
 """Hub settings: addresses, variables for spaces, and the handling of revoked roles."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Literal

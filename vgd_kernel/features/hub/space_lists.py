@@ -1,7 +1,5 @@
 """Reads and writes the hub service's lists of running and known spaces."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Iterable

@@ -3,8 +3,6 @@
 An Apprise URL contains its token, so no error quotes any part of one except the scheme.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 from typing import Any

@@ -8,8 +8,6 @@ unless it would approve another user's earlier change.
 In a user's own folder a job follows its file, until a guest saves that file.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import difflib

@@ -4,8 +4,6 @@ A backfill is nothing but its runs, which share a ``backfill`` id and are stored
 So it survives a restart as any queued run does, and its progress is the states of its runs.
 """
 
-from __future__ import annotations
-
 import asyncio
 import secrets
 from collections import Counter

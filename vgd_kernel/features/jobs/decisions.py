@@ -1,7 +1,5 @@
 """Scheduling rules for missed due times, overlapping runs and retries. Pure."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Any

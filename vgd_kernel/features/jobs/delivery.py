@@ -1,7 +1,5 @@
 """Delivers a notification to the log, a webhook, a chat service, email or a deployed flow."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import html

@@ -1,7 +1,5 @@
 """The scheduler's timer: queues the runs that are due, and sleeps until the next due time."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

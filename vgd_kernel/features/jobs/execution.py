@@ -1,7 +1,5 @@
 """Executes queued runs: starts them, records their outcome, and queues retries."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

@@ -13,8 +13,6 @@ drives, folders that a virtual machine shares), and a system can watch only a li
 folders. In those cases `FileEvents.is_quiet` is never true.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

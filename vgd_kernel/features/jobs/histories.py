@@ -4,8 +4,6 @@ A history is in the folder of its run, so it moves with that, is deleted with it
 every backup. `jobs.run_history` describes its content.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

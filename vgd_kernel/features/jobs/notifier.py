@@ -3,8 +3,6 @@
 A notification stays in the store until delivery has finished, so it survives a restart.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import hashlib

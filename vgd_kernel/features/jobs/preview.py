@@ -1,7 +1,5 @@
 """Describes jobs for the UI: the form's preview, a job's status, and the calendar of runs."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Renders a run without a report node as HTML: its notebook without code, or its results."""
 
-from __future__ import annotations
-
 import html
 import json
 import re

@@ -10,8 +10,6 @@ In a job that has one run at a time, a run that waits for a retry holds up the j
 Otherwise its retry would overwrite their newer results.
 """
 
-from __future__ import annotations
-
 import heapq
 from collections import Counter
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The report of a run as an HTML page, a PDF and downloadable files. Every function blocks."""
 
-from __future__ import annotations
-
 import contextlib
 import hashlib
 import threading

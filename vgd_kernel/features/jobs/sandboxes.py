@@ -1,7 +1,5 @@
 """Stores each flow job's sandbox settings, and builds the variables that confine its runs."""
 
-from __future__ import annotations
-
 import shlex
 from contextlib import suppress
 from pathlib import Path, PurePosixPath

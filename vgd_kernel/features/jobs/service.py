@@ -1,7 +1,5 @@
 """The job scheduler's entry point: manages jobs and their runs, and starts the triggers."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

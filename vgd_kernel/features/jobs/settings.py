@@ -1,7 +1,5 @@
 """Job scheduler settings: concurrency, catch-up, the MQTT broker and the mail server."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict, Field, SecretStr
 
 from vgd_kernel.model.units.times import Seconds, WholeSeconds

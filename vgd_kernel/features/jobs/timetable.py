@@ -1,7 +1,5 @@
 """Computes due times from cron expressions with time zones, intervals and single dates. Pure."""
 
-from __future__ import annotations
-
 import math
 from datetime import datetime, tzinfo
 from functools import cache

@@ -4,8 +4,6 @@ The broker holds messages while no server runs, and a message is acknowledged on
 stored. If the server stops in between, the store recognizes the redelivered message.
 """
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import json

@@ -1,7 +1,5 @@
 """Validates a job before it is stored, and moves its secrets to the secret store."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

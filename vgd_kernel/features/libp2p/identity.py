@@ -1,7 +1,5 @@
 """Creates, loads and locks a libp2p peer's private key and WebRTC certificate."""
 
-from __future__ import annotations
-
 import base64
 import datetime
 import hashlib

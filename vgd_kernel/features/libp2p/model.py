@@ -1,7 +1,5 @@
 """The protocols and options through which libp2p nodes use a peer."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol

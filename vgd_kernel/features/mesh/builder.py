@@ -1,7 +1,5 @@
 """Builds a mesh snapshot from the reports of the controller, gossip and workers. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 

@@ -1,7 +1,5 @@
 """Formats mesh snapshots as text, and parses the times that users request."""
 
-from __future__ import annotations
-
 import contextlib
 import math
 import re

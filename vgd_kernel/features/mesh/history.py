@@ -1,7 +1,5 @@
 """Stores the last day of mesh snapshots in a server-local SQLite file. Calls block."""
 
-from __future__ import annotations
-
 import zlib
 from collections.abc import Iterable
 from pathlib import Path

@@ -1,7 +1,5 @@
 """REST routes for the current and past snapshots of the mesh."""
 
-from __future__ import annotations
-
 import msgspec
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler

@@ -1,7 +1,5 @@
 """The data model of a mesh snapshot, and the changes between two snapshots. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Literal
 

@@ -9,8 +9,6 @@ etcd's own leases are not used. They restart at every etcd election, which adds 
 when a machine with both leaders loses power.
 """
 
-from __future__ import annotations
-
 import math
 from dataclasses import dataclass
 

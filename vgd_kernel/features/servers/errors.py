@@ -1,7 +1,5 @@
 """Errors of a server group: failed writes and membership changes."""
 
-from __future__ import annotations
-
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.sqlite import UnwritableError
 

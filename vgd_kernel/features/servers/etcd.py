@@ -4,8 +4,6 @@ A request that timed out may have succeeded. Every write is therefore conditiona
 unchanged, so that its response shows what happened.
 """
 
-from __future__ import annotations
-
 import json
 import threading
 import time

@@ -1,7 +1,5 @@
 """Enrolls and supervises the etcd member that runs beside a server."""
 
-from __future__ import annotations
-
 import contextlib
 import logging
 import os

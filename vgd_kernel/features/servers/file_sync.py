@@ -4,8 +4,6 @@ Other processes (`vgd ca`, a notebook) write these files on any server. Each rec
 three-way merge of the file, etcd and the *base* from the last merge. On a conflict, etcd wins.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import logging

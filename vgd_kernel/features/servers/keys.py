@@ -4,8 +4,6 @@ etcd gives every certificate of this authority full access, so only servers get 
 has the authority's key, because any of them may have to admit a new server.
 """
 
-from __future__ import annotations
-
 import hashlib
 import secrets
 import ssl

@@ -4,8 +4,6 @@
 ``term`` is unchanged since its writer was elected, which fences off a deposed leader.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

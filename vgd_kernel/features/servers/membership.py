@@ -1,7 +1,5 @@
 """Stores a server's group membership, and chooses a new member's name, address and ports."""
 
-from __future__ import annotations
-
 import importlib.util
 import ipaddress
 import json

@@ -1,7 +1,5 @@
 """Represents the shared secrets and certificate authority as individually mergeable records."""
 
-from __future__ import annotations
-
 import json
 import time
 from contextlib import AbstractContextManager

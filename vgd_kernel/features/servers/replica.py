@@ -4,8 +4,6 @@ It replays statements, including migrations, without knowing the schema. A serve
 version therefore has the whole state, although it cannot lead.
 """
 
-from __future__ import annotations
-
 import sqlite3
 import threading
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Tracks the statuses that servers publish in ``server/NAME``. No I/O."""
 
-from __future__ import annotations
-
 import json
 import statistics
 from collections.abc import Iterable

@@ -1,7 +1,5 @@
 """REST routes for the server group. Each server handles them itself, even without a leader."""
 
-from __future__ import annotations
-
 from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler

@@ -7,8 +7,6 @@
 A lapsed term is held again when a renewal succeeds. All times use the boot clock.
 """
 
-from __future__ import annotations
-
 import threading
 from collections.abc import Callable, Sequence
 

@@ -4,8 +4,6 @@ A batch never waits to fill. An idle replica takes whatever is queued, and reque
 meanwhile form the next batch. A lone request has no delay, and batches grow with the load.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

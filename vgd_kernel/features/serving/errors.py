@@ -1,7 +1,5 @@
 """Prediction errors; the model service maps each to an HTTP status."""
 
-from __future__ import annotations
-
 from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import FlowError, QueueFullError
 

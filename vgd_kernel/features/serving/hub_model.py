@@ -4,8 +4,6 @@ A version stores the files themselves as one archive, so that it is unaffected b
 hub, and a worker needs no network access for it.
 """
 
-from __future__ import annotations
-
 import io
 import json
 import tempfile

@@ -1,7 +1,5 @@
 """Loads a model file as a function of rows, importing its library on first use."""
 
-from __future__ import annotations
-
 import contextlib
 from collections.abc import Iterator
 from typing import Protocol

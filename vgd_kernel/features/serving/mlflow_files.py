@@ -5,8 +5,6 @@ ONNX and scikit-learn use MLflow's own flavors. A function and a Hugging Face mo
 is installed. The ``vgd`` flavor stores what the others cannot.
 """
 
-from __future__ import annotations
-
 import platform
 from collections.abc import Callable
 from importlib.metadata import version as installed_version

@@ -1,7 +1,5 @@
 """Protocols through which the ``predict`` node uses trained models."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol

@@ -1,7 +1,5 @@
 """ONNX models, run by ONNX Runtime on one core; replicas use the others."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Hashable
 from typing import Any

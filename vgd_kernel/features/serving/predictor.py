@@ -4,8 +4,6 @@ A new version gets requests only after it has loaded; the old one finishes its r
 unloaded. If the new one fails to load, the old one stays active.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

@@ -1,7 +1,5 @@
 """Validates a model file or Hugging Face name, and adds it to the registry."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache

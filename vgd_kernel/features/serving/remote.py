@@ -1,7 +1,5 @@
 """Client for a remote model service, which it calls with ``POST /predict``."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Converts input data to rows, and model outputs to predictions. No I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Provides the `Predictions` service to a run."""
 
-from __future__ import annotations
-
 from functools import partial
 
 from vgd_kernel.features.serving.model import Predictions

@@ -4,8 +4,6 @@ A replica is added when the queue has been nonempty for `GROW_AFTER_S`, so a sho
 One is removed when the others could have done its work for `SHRINK_AFTER_S`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 GROW_AFTER_S = 0.5

@@ -5,8 +5,6 @@ versions are recorded in the order's ``predict`` entries, so that a device can r
 server. A worker that shares the server's registry follows the registry instead.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

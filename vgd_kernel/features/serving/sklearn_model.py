@@ -1,7 +1,5 @@
 """Serves scikit-learn estimators, loaded with skops, which builds only trusted types."""
 
-from __future__ import annotations
-
 import math
 import re
 from datetime import date, time

@@ -1,7 +1,5 @@
 """Model version records, and the traffic split between active versions. No I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Annotated, Literal

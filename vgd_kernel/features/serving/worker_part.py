@@ -1,7 +1,5 @@
 """Registers the worker operation that receives model files from the server (`shipping`)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.serving.model import Predictions

@@ -1,7 +1,5 @@
 """Determines from a worker's capabilities whether the server can upgrade it."""
 
-from __future__ import annotations
-
 from vgd_kernel.services.cluster.card import WorkerCard
 
 UPGRADE = "upgrade"

@@ -1,7 +1,5 @@
 """The state machine of an upgrade and its waves of devices. No I/O or clock."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Mapping
 from typing import Any, Literal

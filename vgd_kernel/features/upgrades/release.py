@@ -1,7 +1,5 @@
 """Stores an upgrade's wheel (uploaded or from the index), and locks its dependencies."""
 
-from __future__ import annotations
-
 import asyncio
 import io
 import zipfile

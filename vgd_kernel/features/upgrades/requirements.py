@@ -1,7 +1,5 @@
 """Computes the packages that a device must change for a new version."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from importlib.metadata import distributions

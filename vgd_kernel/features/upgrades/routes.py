@@ -1,7 +1,5 @@
 """REST routes for worker upgrades, which are admin-only since new code gets a device's secrets."""
 
-from __future__ import annotations
-
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 

@@ -1,7 +1,5 @@
 """Starts, lists and cancels the upgrades of a server."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import secrets

@@ -1,7 +1,5 @@
 """Settings of worker upgrades."""
 
-from __future__ import annotations
-
 from pydantic import BaseModel, ConfigDict
 
 

@@ -1,7 +1,5 @@
 """The database table of recent upgrades, stored as JSON."""
 
-from __future__ import annotations
-
 from vgd_kernel.system.sqlite import Database
 
 HISTORY = 20

@@ -1,7 +1,5 @@
 """Decides from its health reports whether a new version passes its trial. No I/O or clock."""
 
-from __future__ import annotations
-
 import msgspec
 
 from vgd_kernel.features.upgrades.versions import Trial

@@ -5,8 +5,6 @@
 - ``versions/ID/``: a virtual environment, named after its upgrade.
 """
 
-from __future__ import annotations
-
 import hashlib
 import logging
 import shutil

@@ -1,7 +1,5 @@
 """Generates the node method call that recreates a flow entry."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass

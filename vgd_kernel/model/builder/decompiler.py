@@ -4,8 +4,6 @@ JSONata is not parsed, but matched against the text that each operation writes. 
 only if it is stored as exactly the same text again.
 """
 
-from __future__ import annotations
-
 import json
 import operator
 import re

@@ -1,7 +1,5 @@
 """Chooses the default ID, tab and position of a node that is added in code."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import count

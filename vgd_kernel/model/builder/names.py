@@ -1,7 +1,5 @@
 """Maps node types to palette and method names, and suggests matches for misspelled names."""
 
-from __future__ import annotations
-
 import keyword
 import re
 from collections.abc import Container, Iterable, Mapping

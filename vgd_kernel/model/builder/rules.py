@@ -1,7 +1,5 @@
 """Converts the rules of *switch*, *change* and *inject* nodes to and from ``msg`` syntax."""
 
-from __future__ import annotations
-
 import operator
 from collections.abc import Mapping, Sequence
 from typing import Any

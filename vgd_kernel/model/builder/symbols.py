@@ -1,7 +1,5 @@
 """Base classes of symbolic expressions, and formatting of values as Python code."""
 
-from __future__ import annotations
-
 import datetime
 import decimal
 import keyword

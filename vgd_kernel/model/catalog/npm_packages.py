@@ -4,8 +4,6 @@ A type that is not listed may be in any package. A test keeps this table equal t
 ``labextension/src/model/packages.ts``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 PACKAGES: Mapping[str, tuple[str, ...]] = {

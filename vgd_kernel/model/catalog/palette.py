@@ -1,7 +1,5 @@
 """Describes node types as JSON for the canvas's palette, the server and the docs."""
 
-from __future__ import annotations
-
 import inspect
 from typing import Any
 from weakref import WeakKeyDictionary

@@ -8,8 +8,6 @@ So code that looks for a built-in type must not compare names, except those in `
 `builtin_type` for a class or a config, and `vgd_kernel.model.registry.has_type` for an entry.
 """
 
-from __future__ import annotations
-
 from vgd_kernel.model.node import BUILTIN_MODULES, Node
 
 BUILTIN_PACKAGE = "vgd_kernel.nodes"

@@ -1,7 +1,5 @@
 """Checks how nodes are connected: types on wires, links, config nodes, tools, loops and steps."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from typing import Any

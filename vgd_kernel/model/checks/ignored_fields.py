@@ -1,7 +1,5 @@
 """Checks for fields that a node would ignore: unknown or misspelled ones, and another mode's."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Collection, Iterable, Iterator

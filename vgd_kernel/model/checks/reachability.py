@@ -6,8 +6,6 @@ Reachability follows wires, links and subflows. A dynamic link call is assumed t
 in node.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

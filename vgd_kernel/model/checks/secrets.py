@@ -6,8 +6,6 @@ environments and code. It also finds URLs with a password, and the tokens and ra
 ``{{name}}``, ``<your token>``) are ignored.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -5,8 +5,6 @@ wire or test case, which is skipped while the rest runs, because unfinished node
 ``strict``, any error prevents the start.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any

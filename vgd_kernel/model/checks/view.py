@@ -1,7 +1,5 @@
 """The view of a flow that checks work on: entries, parsed configs and enabled nodes."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

@@ -7,8 +7,6 @@ repeated in the nodes that use them, and variables are passed in ``msg.payload``
 cell's last line is displayed below its node.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """Generates a Python script that rebuilds a flow with the node methods."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field

@@ -4,8 +4,6 @@
 is ``labextension/src/model/snippet.ts``.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import json

@@ -1,7 +1,5 @@
 """Draws a flow as SVG, for files, GitHub, nbconvert and ``vgd draw``."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, replace

@@ -5,8 +5,6 @@ while a false one only costs a core. So the word ``global`` in a comment counts,
 not built in or does not declare `NodeSpec.shares` stays in the main process.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Mapping
 from typing import Any

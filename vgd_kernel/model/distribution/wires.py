@@ -4,8 +4,6 @@ When a flow is split across workers, each crossing wire becomes such a node. The
 run provides the implementation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, Protocol, runtime_checkable
 

@@ -1,7 +1,5 @@
 """Canonical JSON for flows, so that Python and TypeScript write identical bytes."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

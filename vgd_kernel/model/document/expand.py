@@ -5,8 +5,6 @@ subflow's nodes, with the IDs ``INSTANCE-INNER``. Every ``link out`` gets a wire
 Source: Node-RED, ``flows/Subflow.js`` and ``parseConfig`` in ``flows/util.js``.
 """
 
-from __future__ import annotations
-
 import copy
 import re
 from collections.abc import Iterable, Iterator, Mapping

@@ -4,8 +4,6 @@ The steps stay nodes of the run, but the wires between them become the edges of 
 type decides which nodes are steps, and `vgd_kernel.engine.execution.graph_steps` runs them for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol

@@ -7,8 +7,6 @@ A tab sets this under its ``vgd`` key, which Node-RED ignores:
 The setting applies to the whole flow. If tabs differ, the strictest value of each field counts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict, dataclass
 from typing import Any

@@ -1,7 +1,5 @@
 """Display names of nodes in logs, errors and diffs, as in the browser's ``nodeNames.ts``."""
 
-from __future__ import annotations
-
 import re
 
 _GENERATED = re.compile(r"[0-9a-f]{8}|[0-9a-f]{5}\.[0-9a-f]{3}")

@@ -1,7 +1,5 @@
 """Derives the flow for a partial run: one node, everything after it, or everything up to it."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 

@@ -5,8 +5,6 @@ A tab sets it under its ``vgd`` key, which Node-RED ignores:
     {"id": "tab", "type": "tab", "vgd": {"queue": {"limit": 10000, "policy": "wait"}}}
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Literal
 

@@ -4,8 +4,6 @@ This only decides the marks on the canvas. What a run computes again is decided 
 `model.runtime.reuse`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from typing import Any
 

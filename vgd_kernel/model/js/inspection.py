@@ -4,8 +4,6 @@ An object with at most three nested levels stays on one line if it fits. A list 
 short items is laid out in columns. Source: Node.js, ``lib/internal/util/inspect.js``.
 """
 
-from __future__ import annotations
-
 import datetime
 import math
 import re

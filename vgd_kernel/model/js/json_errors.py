@@ -1,7 +1,5 @@
 """Reproduces V8's ``JSON.parse`` error messages, which flows compare and display."""
 
-from __future__ import annotations
-
 import re
 
 from vgd_kernel.model.security.redaction import REDACTED, redact

@@ -3,8 +3,6 @@
 The JavaScript side is ``labextension/libraries/jsonata.mjs``.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Calls the JavaScript libraries that Node-RED's core nodes use: js-yaml, sax and moment."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """Wraps moment.js, which Node-RED's typed input ``date`` and JSONata's ``$moment`` use."""
 
-from __future__ import annotations
-
 import datetime
 from dataclasses import dataclass
 from typing import Any

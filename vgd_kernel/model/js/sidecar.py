@@ -1,7 +1,5 @@
 """Protocols of the Node.js sidecar, the restricted process for function nodes with modules."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Mapping, Sequence
 from typing import Protocol, runtime_checkable
 

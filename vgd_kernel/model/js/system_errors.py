@@ -1,7 +1,5 @@
 """Node.js's codes and messages for operating system and certificate errors."""
 
-from __future__ import annotations
-
 import errno
 import os
 

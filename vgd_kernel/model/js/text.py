@@ -4,8 +4,6 @@ A character beyond U+FFFF is two code units, so cutting a string at a fixed leng
 two lone surrogates.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from urllib.parse import unquote

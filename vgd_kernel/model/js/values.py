@@ -6,8 +6,6 @@ pandas scalars count as their Python equivalents, so ``np.int64(3)`` is a number
 2024, sections 7.1 (conversion) and 7.2 (comparison).
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import math

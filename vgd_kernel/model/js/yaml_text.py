@@ -4,8 +4,6 @@ It reads YAML 1.2 (``yes`` and ``on`` are strings, ``0o17`` is a number) with me
 binary. PyYAML reads 1.1 and is slower.
 """
 
-from __future__ import annotations
-
 import datetime
 from collections.abc import Callable
 from typing import Any

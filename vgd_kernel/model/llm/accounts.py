@@ -1,7 +1,5 @@
 """Records the model usage and truncation of each call or chat turn in progress."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any

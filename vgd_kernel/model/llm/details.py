@@ -1,7 +1,5 @@
 """The details of an answer, such as its sources, in the bounded form that callers get."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

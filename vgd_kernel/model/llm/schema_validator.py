@@ -1,7 +1,5 @@
 """Checks values against a JSON Schema."""
 
-from __future__ import annotations
-
 import copy
 import json
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Builds the JSON Schemas of tool arguments and structured answers."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal

@@ -11,8 +11,6 @@ reason. Before that, ``text`` chunks carry the next part of the text. Nodes may 
 (``tool``, ``source``), and readers skip those that they do not know.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import TracebackType
 from typing import Any, NamedTuple, Self

@@ -3,8 +3,6 @@
 `vgd_kernel.services.network` implements them, and nodes get them from ``ctx.service(PROTOCOL)``.
 """
 
-from __future__ import annotations
-
 import re
 import ssl
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """Recognizes loopback hosts. It is not in `system.http`, because address parsing needs it too."""
 
-from __future__ import annotations
-
 import ipaddress
 
 

@@ -1,7 +1,5 @@
 """Makes TLS clients accept the same certificates on every Python version."""
 
-from __future__ import annotations
-
 import ssl
 
 

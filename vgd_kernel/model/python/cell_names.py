@@ -5,8 +5,6 @@ mutating its value: ``rows[0] = 1``, ``rows.append(1)``, ``shuffle(rows)``. Impo
 classes are *definitions*, which are repeated where they are needed instead of being passed on.
 """
 
-from __future__ import annotations
-
 import ast
 import gc
 import re

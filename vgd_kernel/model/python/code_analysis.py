@@ -1,7 +1,5 @@
 """Finds the paths and imports in code and command lines, and explains missing modules."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

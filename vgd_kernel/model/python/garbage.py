@@ -1,7 +1,5 @@
 """Pauses the garbage collector during work that creates many objects and no garbage."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from contextlib import contextmanager

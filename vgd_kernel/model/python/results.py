@@ -1,7 +1,5 @@
 """Sends the return value of Python code as messages, and warns of any without an output."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

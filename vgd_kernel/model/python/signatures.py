@@ -3,8 +3,6 @@
 Annotations may use names that only type checkers import.
 """
 
-from __future__ import annotations
-
 import inspect
 import sys
 import types

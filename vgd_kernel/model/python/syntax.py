@@ -4,8 +4,6 @@ Before Python 3.11.8, all calls of `ast.parse` share one depth counter. If a gar
 another thread parse meanwhile, the first call raises SystemError (python/cpython#106905).
 """
 
-from __future__ import annotations
-
 import ast
 from contextlib import suppress
 from typing import Literal, overload

@@ -1,7 +1,5 @@
 """Computes the differences between two flows, by entry and by field."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace

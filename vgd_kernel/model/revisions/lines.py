@@ -1,7 +1,5 @@
 """Line-based diffs and three-way merges of strings."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Literal
 

@@ -10,8 +10,6 @@ Position and size are merged as one value and never conflict, because they do no
 and would bury the real conflicts. Ours wins, since the user who reviews the result chose it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from dataclasses import field as dataclass_field

@@ -1,7 +1,5 @@
 """The at-least-once delivery protocol, and helpers for nodes that persist buffered messages."""
 
-from __future__ import annotations
-
 import hashlib
 from collections.abc import Callable, Collection, Iterable, Iterator
 from dataclasses import dataclass

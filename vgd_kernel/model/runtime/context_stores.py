@@ -5,8 +5,6 @@ database) writes the changes later, off the hot path. So synchronous nodes can u
 a slow disk slows no node. A store without a backend exists only in memory.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Generator, Iterable, Mapping
 from typing import Any, Protocol
 

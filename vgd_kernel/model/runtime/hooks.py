@@ -21,8 +21,6 @@ A package adds hooks to every run with an entry point of the group `GROUP`, whos
 function that takes the run's hooks: ``def register(hooks): hooks.add("preDeliver.mine", fn)``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import cache

@@ -5,8 +5,6 @@ A node names its variable, and the flow in the notebook holds no data. Whatever 
 snapshot is used only where the variable does not exist.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Protocol
 

@@ -4,8 +4,6 @@ A task per message would cost more than the transfer. So the engine submits each
 ticket, and uses one task for all messages of one event loop iteration.
 """
 
-from __future__ import annotations
-
 from typing import Any, Protocol
 
 from vgd_kernel.model.message import Message

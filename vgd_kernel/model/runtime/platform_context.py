@@ -4,8 +4,6 @@ They depend on engine internals and may change in any release, so other node aut
 them. Every context has them at run time.
 """
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol, cast

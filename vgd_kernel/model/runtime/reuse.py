@@ -10,8 +10,6 @@ Nodes that do not, such as code, SQL and requests, always run. So do all nodes i
 service `Results`: deployments, jobs, and scripts.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from functools import partial
 from pathlib import Path

@@ -7,8 +7,6 @@ with its own ``oversteps(policy)`` method. An inherited declaration does not cou
 subclass replaces the code. A type that declares nothing is rejected.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import islice

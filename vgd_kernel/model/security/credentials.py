@@ -4,8 +4,6 @@ They are read from the entry's ``credentials`` and are not part of the config, s
 and ``to_raw`` never show them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal, Self
 

@@ -9,8 +9,6 @@ place too, so the same rules apply however deeply a value is quoted:
 3. In typed text, so is every run of characters that is not made of words and short numbers.
 """
 
-from __future__ import annotations
-
 import html
 import re
 from collections.abc import Iterable, Iterator

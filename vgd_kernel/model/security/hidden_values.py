@@ -4,8 +4,6 @@ It gives each value its place, by which `hidden_text` examines it. The fields of
 a notebook's cells, and a job's parameters, triggers and notifications count as typed by a user.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import re

@@ -4,8 +4,6 @@ Source: Node-RED, ``checkModuleAllowed`` in ``registry/lib/util.js``. A rule who
 cannot be evaluated denies in the deny list, and allows nothing in the allow list.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Callable, Sequence

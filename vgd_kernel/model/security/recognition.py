@@ -5,8 +5,6 @@ that only looks random is reported, because it may be the ID of a document. Hexa
 UUIDs are IDs or hashes, unless their name says otherwise.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import lru_cache

@@ -6,8 +6,6 @@ because they may need the secret. This prevents accidental leaks only: a flow's 
 extract a secret, for example reversed or one character at a time.
 """
 
-from __future__ import annotations
-
 import html
 import json
 import re

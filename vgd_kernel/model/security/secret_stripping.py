@@ -6,8 +6,6 @@ Wherever else these strings occur, `REDACTED` replaces them. For flows that must
 `SecretStore.take_out`.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

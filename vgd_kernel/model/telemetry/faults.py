@@ -1,7 +1,5 @@
 """`Fault`, the record of why a running node does not work, and summaries of faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Literal, Self

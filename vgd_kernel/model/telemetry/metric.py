@@ -1,7 +1,5 @@
 """`Metric`, the data type that declares a Prometheus metric."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

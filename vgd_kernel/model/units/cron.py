@@ -9,8 +9,6 @@ If a day field starts with a star (``*/2``), crontab requires a day to match bot
 Node-RED either one. They also handle daylight saving time differently; see `next_time`.
 """
 
-from __future__ import annotations
-
 import math
 import re
 from bisect import bisect_left

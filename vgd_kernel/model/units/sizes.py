@@ -1,7 +1,5 @@
 """Formats and parses byte sizes, such as ``1.5 GB``."""
 
-from __future__ import annotations
-
 import re
 
 _UNITS = ("", "k", "m", "g", "t")

@@ -3,8 +3,6 @@
 This belongs to `model` rather than `system` because jobs, rollouts and periods are parsed here.
 """
 
-from __future__ import annotations
-
 import contextlib
 import re
 from collections.abc import Sequence

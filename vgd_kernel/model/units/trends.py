@@ -5,8 +5,6 @@ bursts do not bend it. Its range is the middle half of those slopes. See Sen, "E
 regression coefficient based on Kendall's tau", 1968.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

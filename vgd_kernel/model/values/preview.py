@@ -14,8 +14,6 @@ budget is used up:
     thing    anything else: type and text
 """
 
-from __future__ import annotations
-
 import datetime
 import math
 from decimal import Decimal

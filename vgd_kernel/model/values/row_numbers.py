@@ -4,8 +4,6 @@ It is the row's line in its file, or else its index plus one. The lines belong t
 node and not to the table, because code may renumber a table.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Mapping, Sequence
 from typing import Any

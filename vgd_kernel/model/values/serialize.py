@@ -8,8 +8,6 @@ timedelta is in seconds, and an open request is ``{"type": "request"}``. A DataF
 "DataFrame", "columns": [...], "data": [[...]], "rows": N}``, up to `MAX_ROWS` rows.
 """
 
-from __future__ import annotations
-
 import datetime
 import json
 import math

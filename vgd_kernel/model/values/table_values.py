@@ -5,8 +5,6 @@ Such scalars easily end up in messages: ``table["price"].mean()`` is a ``np.floa
 table as a list of rows.
 """
 
-from __future__ import annotations
-
 import datetime
 import math
 import operator

@@ -5,8 +5,6 @@ UTF-8 does not. Like Node.js (``String.prototype.toWellFormed``), VGD writes U+F
 files, sockets, processes and the screen.
 """
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Automated checks of a node package: its metadata, wheel contents and node classes."""
 
-from __future__ import annotations
-
 import ast
 import inspect
 import json

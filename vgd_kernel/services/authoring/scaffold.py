@@ -1,7 +1,5 @@
 """Generates a new node package from the files in ``template``."""
 
-from __future__ import annotations
-
 import keyword
 import re
 from collections.abc import Container

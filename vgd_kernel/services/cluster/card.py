@@ -1,7 +1,5 @@
 """The worker card: the description of a worker for the Dask scheduler, the server and the UI."""
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """Settings of the Dask cluster that runs deployments: its workers and their timeouts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Literal
 

@@ -1,7 +1,5 @@
 """Settings for discovery and failure detection in the mesh, and helpers for its addresses."""
 
-from __future__ import annotations
-
 import socket
 from typing import Any, Literal
 

@@ -3,8 +3,6 @@
 It also describes that access, and the resources that a flow uses, as defined in ``openapi.yaml``.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace

@@ -1,7 +1,5 @@
 """Adaptive busy-polling of a socket."""
 
-from __future__ import annotations
-
 from time import perf_counter
 
 from vgd_kernel.system import posix

@@ -1,7 +1,5 @@
 """Sandbox settings: which runs are sandboxed, and their access and resource limits."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import asdict, replace
 from typing import Literal, get_args

@@ -1,7 +1,5 @@
 """The platform's non-blocking I/O with a sandbox worker, and the connections opened for it."""
 
-from __future__ import annotations
-
 import asyncio
 import errno
 import io

@@ -1,7 +1,5 @@
 """Converts between a policy and a sandbox node, which travels with the flow document."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict
 from typing import Any

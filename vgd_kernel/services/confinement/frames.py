@@ -4,8 +4,6 @@ Workers exchange MessagePack frames, with tables as Arrow. A frame has a kind, a
 object. Decoding never runs code.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The owner's sandbox grants for a deployment or job, and their database table."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

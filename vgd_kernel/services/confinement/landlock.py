@@ -1,7 +1,5 @@
 """Restricts a process to listed files and ports with Landlock. See ``landlock(7)``."""
 
-from __future__ import annotations
-
 import ctypes
 import os
 import stat

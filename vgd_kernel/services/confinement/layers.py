@@ -1,7 +1,5 @@
 """Derives a worker's sandbox level from its isolation layers, and checks the minimum."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from vgd_kernel.model.security.confinement import LEVELS, Level, Policy, SandboxError

@@ -4,8 +4,6 @@ The platform may lack the object's class or have another version of it, so it ne
 Common types that a wire would refuse or simplify are rebuilt on both sides instead.
 """
 
-from __future__ import annotations
-
 import pickle
 from collections import Counter, OrderedDict, defaultdict
 from contextlib import suppress

@@ -3,8 +3,6 @@
 It is an allow list: a call that is not named fails with ``EPERM``. Source: ``seccomp(2)``.
 """
 
-from __future__ import annotations
-
 import ctypes
 import errno
 import os

@@ -1,7 +1,5 @@
 """The `Sandboxes` service, which runs node code in workers forked from a zygote."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace

@@ -5,8 +5,6 @@ with the reason and the rest go to the next worker. Its output is untrusted: an 
 it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

@@ -1,7 +1,5 @@
 """The file system view of a sandbox worker: the interpreter, packages and system libraries."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass
 from functools import cache

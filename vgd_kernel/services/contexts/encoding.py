@@ -5,8 +5,6 @@ Supported are None, booleans, integers of any size, floats (including NaN and in
 these, with any such key. Sockets, tables and cyclic values are not. Decoding never runs code.
 """
 
-from __future__ import annotations
-
 import datetime
 import gc
 from collections.abc import Callable, Iterable

@@ -5,8 +5,6 @@ The files are interchangeable with Node-RED's (``context/localfilesystem.js``) a
 atomically.
 """
 
-from __future__ import annotations
-
 import itertools
 import json
 import logging

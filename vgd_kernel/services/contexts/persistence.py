@@ -6,8 +6,6 @@ acknowledged after it (`vgd_kernel.engine.state.custody`). A deployment writes s
 nodes hold messages.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

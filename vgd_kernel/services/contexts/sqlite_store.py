@@ -1,7 +1,5 @@
 """A context store that saves values losslessly in SQLite, one row per key."""
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Callable, Mapping
 from pathlib import Path

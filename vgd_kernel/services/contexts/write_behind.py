@@ -4,8 +4,6 @@ A key is marked when its value changes. After the interval, the marked values ar
 loop, so that each is consistent, and written in a thread. Failed keys stay marked and are retried.
 """
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import sqlite3

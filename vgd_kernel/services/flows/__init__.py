@@ -1,7 +1,5 @@
 """Settings for all flows: buffer limits, file locations and code permissions."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field

@@ -4,8 +4,6 @@ Requests arrive on stdin and responses leave on stdout; printed output goes to s
 its parent, even while busy.
 """
 
-from __future__ import annotations
-
 import contextlib
 import os
 import pickle

@@ -5,8 +5,6 @@ see only their own clusters. A running cluster is reused, and keeps running for 
 processes until the gateway's ``idle_timeout``.
 """
 
-from __future__ import annotations
-
 import contextlib
 from typing import Any
 

@@ -5,8 +5,6 @@ current token to a file, which is read for each request. Dask's configuration na
 ``gateway.auth.type`` and the file in its ``kwargs``.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The parent's handle on a subprocess that runs node code."""
 
-from __future__ import annotations
-
 import contextlib
 import sys
 from typing import Any

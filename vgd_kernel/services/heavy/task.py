@@ -1,7 +1,5 @@
 """The task function that runs a node's code on a Dask worker."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.services.heavy.pickling import Packed, pack

@@ -1,7 +1,5 @@
 """Loads and calls offloaded functions, and detaches HTTP requests from their messages."""
 
-from __future__ import annotations
-
 import pickle
 from collections.abc import Callable
 from dataclasses import dataclass

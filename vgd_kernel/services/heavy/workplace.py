@@ -1,7 +1,5 @@
 """The `Workplaces` service: a dedicated thread or process that holds one object for a node."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import Callable

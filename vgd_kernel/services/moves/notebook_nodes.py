@@ -4,8 +4,6 @@ Only paths in flow documents change. Code in cells is never edited, and neither 
 ``${VARIABLES}``, whose meaning is known only in a run.
 """
 
-from __future__ import annotations
-
 import logging
 import os
 from collections.abc import Iterable, Sequence

@@ -1,7 +1,5 @@
 """HTTP Basic authentication middleware (RFC 7617), like Node-RED's ``httpNodeAuth``."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

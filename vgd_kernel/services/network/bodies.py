@@ -1,7 +1,5 @@
 """Parses HTTP request bodies as Node-RED's http in node does; no I/O."""
 
-from __future__ import annotations
-
 import re
 from email.message import Message
 from itertools import pairwise

@@ -4,8 +4,6 @@ The keys are those of Node-RED's ``httpNodeCors`` and ``httpAdminCors`` (the opt
 package), in snake case. Source: Fetch standard, "CORS protocol".
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any

@@ -5,8 +5,6 @@ connects to a control port of the front, and each side reports its routes. The f
 requests that match the gateway's routes through a tunnel; its own routes always come first.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import secrets

@@ -5,8 +5,6 @@ clients wait. It is released with the last route. If a server's deployments hold
 moves to a free one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -11,8 +11,6 @@ itself fails.
 Source: OASIS, "MQTT Version 3.1.1", 4.3 and 4.4; "MQTT Version 5.0", 3.3.4 and 4.9.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Source: OASIS, "MQTT Version 3.1.1" and "MQTT Version 5.0", chapters 2 and 3.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -3,8 +3,6 @@
 Source: OASIS, "MQTT Version 5.0", 1.5 and 2.2.2.2. Names are those of MQTT.js.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Mapping
 from typing import Any, Literal

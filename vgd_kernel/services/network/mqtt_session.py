@@ -3,8 +3,6 @@
 Source: OASIS, "MQTT Version 3.1.1", 4.3 and 4.4.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Iterator
 from dataclasses import dataclass, field

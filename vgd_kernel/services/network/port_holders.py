@@ -4,8 +4,6 @@ Each holder writes a small file named after the port. A run that finds a server 
 to another one; a server that finds a run there takes the port when the run ends.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import os

@@ -3,8 +3,6 @@
 Source: the package qs, with the options of Express for queries and of body-parser for forms.
 """
 
-from __future__ import annotations
-
 import re
 from functools import reduce
 from typing import Any

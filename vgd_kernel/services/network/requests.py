@@ -1,7 +1,5 @@
 """Builds the Express-style ``req`` properties that flows see for a request; no I/O."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any

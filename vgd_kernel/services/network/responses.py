@@ -1,7 +1,5 @@
 """Sends HTTP responses, including streamed ones, over ASGI."""
 
-from __future__ import annotations
-
 import asyncio
 import email.utils
 import time

@@ -1,7 +1,5 @@
 """Serves static files on the flows' port, like Node-RED's ``httpStatic`` (serve-static)."""
 
-from __future__ import annotations
-
 import asyncio
 import mimetypes
 import os

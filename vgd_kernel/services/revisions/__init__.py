@@ -5,8 +5,6 @@ share it, with a write-ahead log so that they do not block each other. A flow is
 absolute path. Flows are compressed, and their literal secrets go to the secret store.
 """
 
-from __future__ import annotations
-
 import json
 import zlib
 from collections.abc import Iterable, Mapping

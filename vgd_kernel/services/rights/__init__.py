@@ -1,7 +1,5 @@
 """Settings of users and roles, password checks, and the permissions of job owners."""
 
-from __future__ import annotations
-
 from typing import Annotated
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, SecretStr

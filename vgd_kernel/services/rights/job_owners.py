@@ -5,8 +5,6 @@ request. So the permissions at the last request count, and a file lists the user
 one.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 from collections.abc import Collection

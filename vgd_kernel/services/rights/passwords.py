@@ -1,7 +1,5 @@
 """Verifies passwords against bcrypt hashes."""
 
-from __future__ import annotations
-
 
 def password_matches(password: str, hashed: str) -> bool:
     """Return whether a password matches a hash. It is slow, so call it in a thread."""

@@ -5,8 +5,6 @@ is no checksum, so a wrong secret shows up as invalid JSON. Source: Node-RED,
 ``nodes/credentials.js``.
 """
 
-from __future__ import annotations
-
 import base64
 import binascii
 import hashlib

@@ -1,7 +1,5 @@
 """Settings for external secrets in variables, files and Vault."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator

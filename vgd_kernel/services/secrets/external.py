@@ -7,8 +7,6 @@ Only the reference is stored and backed up. The process that starts a run or rep
 each time, and workers receive the value like any other secret.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Iterable, Mapping
 from fnmatch import fnmatchcase

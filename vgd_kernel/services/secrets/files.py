@@ -1,7 +1,5 @@
 """Reads a secret from a file, as written by Docker, Kubernetes, systemd or an editor."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError

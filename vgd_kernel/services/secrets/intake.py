@@ -12,8 +12,6 @@ Secrets typed into a form are stored under their node's ID and take precedence o
 which take precedence over those that were moved earlier.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import secrets

@@ -7,8 +7,6 @@ before it is unpacked. Any message may contain pickles, so the scheduler accepts
 Workers exchange results as pickles, so they still trust each other, as in any Dask cluster.
 """
 
-from __future__ import annotations
-
 import logging
 import ssl
 import struct

@@ -1,7 +1,5 @@
 """Explains failed TLS handshakes in plain language."""
 
-from __future__ import annotations
-
 import logging
 import ssl
 import time

@@ -4,8 +4,6 @@ The name is a URI in the manner of SPIFFE (https://spiffe.io/docs/latest/spiffe-
 ``spiffe://DOMAIN/ROLE/NAME``.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ checked here when the handshake completes, before any data is delivered. The che
 context's socket and object classes, so it covers asyncio, Tornado (Dask) and plain sockets.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -5,8 +5,6 @@ orders it. Sample data comes from dependencies and is written next to the flow a
 that users see where their own data goes.
 """
 
-from __future__ import annotations
-
 import gzip
 import json
 from functools import cache

@@ -1,7 +1,5 @@
 """Lists state folders, summarizes their contents and rates how well they match a folder."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Iterator

@@ -5,8 +5,6 @@ along with two things that identify the folder after a move: its inode, which su
 some file names, which survive a backup.
 """
 
-from __future__ import annotations
-
 import hashlib
 import itertools
 import json

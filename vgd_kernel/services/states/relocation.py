@@ -4,8 +4,6 @@ The state folder is renamed after the new path, so only one of several servers g
 loses nothing, because stored paths are corrected first and the correction is idempotent.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import logging

@@ -1,7 +1,5 @@
 """Settings for the location, retention and replication of the server's state."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field

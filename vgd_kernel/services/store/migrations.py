@@ -4,8 +4,6 @@ The steps of all features form one numbered list, because a file has one version
 more script at the end.
 """
 
-from __future__ import annotations
-
 MIGRATIONS: tuple[str, ...] = (
     """
     CREATE TABLE deployment (

@@ -1,7 +1,5 @@
 """Opens a state folder: its database, its tables and its ownership lock."""
 
-from __future__ import annotations
-
 import contextlib
 import os
 import secrets

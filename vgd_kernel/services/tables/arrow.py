@@ -4,8 +4,6 @@ Arrow represents strings, nullable numbers, times with zones, categories, and th
 of an ``ArrowDtype``. Columns of other Python objects are sent next to the stream, as without Arrow.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import cache
 from importlib.util import find_spec

@@ -4,8 +4,6 @@ Neither pandas nor Dask depends on pyarrow, so tables are sent as column arrays 
 have it. If they do, most columns are sent as an Arrow IPC stream (`arrow`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Settings of metrics, logs, traces and alerts."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any, Literal

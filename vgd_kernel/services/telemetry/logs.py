@@ -1,7 +1,5 @@
 """JSON Lines logging to standard output, for log collectors."""
 
-from __future__ import annotations
-
 import json
 import logging
 import sys

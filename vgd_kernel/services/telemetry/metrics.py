@@ -5,8 +5,6 @@ or run. Counters with a ``revision`` label restart at 0 with each revision, even
 update.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 

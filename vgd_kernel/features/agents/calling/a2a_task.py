@@ -1,7 +1,5 @@
 """Builds the client's view of an A2A task from the agent's events, without I/O."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from itertools import pairwise, takewhile
 from typing import Any

@@ -3,8 +3,6 @@
 Options of a call: ``method`` (POST) and ``headers``.
 """
 
-from __future__ import annotations
-
 from vgd_kernel.features.agents.calling.payloads import decode, encode
 from vgd_kernel.features.agents.calls import Call, Reply, Site, Target, too_large
 from vgd_kernel.features.agents.routing.retries import network_failure, status_failure

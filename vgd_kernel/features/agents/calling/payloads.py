@@ -1,7 +1,5 @@
 """Encodes and decodes payloads for protocols that carry raw bytes."""
 
-from __future__ import annotations
-
 import contextlib
 import json
 import math

@@ -1,7 +1,5 @@
 """Base class and handler for nodes that call through the router."""
 
-from __future__ import annotations
-
 from collections.abc import Awaitable, Callable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Base class of the router's config nodes: authentication, timeouts and retries."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal, Self
 

@@ -1,7 +1,5 @@
 """The ``a2a agent`` config node: connects to a remote A2A agent, and offers it as tools."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Self

@@ -1,7 +1,5 @@
 """The ``endpoint`` config node: a service's address, credentials and retry settings."""
 
-from __future__ import annotations
-
 from typing import Self
 
 from vgd_kernel.features.agents.addresses import Address, address_hosts

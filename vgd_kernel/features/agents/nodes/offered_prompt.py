@@ -1,7 +1,5 @@
 """The ``offered prompt`` node: publishes an MCP prompt that the downstream nodes render."""
 
-from __future__ import annotations
-
 from typing import Self
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The ``offered resource`` node: publishes an MCP resource that downstream nodes produce."""
 
-from __future__ import annotations
-
 import re
 from typing import Self
 

@@ -1,7 +1,5 @@
 """The protocol-independent response to an incoming call, and its size limit."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Sequence
 from dataclasses import dataclass

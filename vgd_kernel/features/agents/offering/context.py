@@ -1,7 +1,5 @@
 """The state that the protocol servers of one offer share."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from vgd_kernel.features.agents.offering.calls import Audit, Calls

@@ -5,8 +5,6 @@ A *pass* is a token for a user whom the Jupyter server has authenticated. It is 
 that lasts until the node stops, and the server requests it over its link to the worker.
 """
 
-from __future__ import annotations
-
 import hashlib
 import hmac
 import math

@@ -1,7 +1,5 @@
 """Serves an offer over HTTP: ``POST /tools/NAME``, ``/calls/ID`` for questions, and OpenAPI."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Sequence

@@ -8,8 +8,6 @@ Delays double, with equal jitter, so that callers that failed together do not re
 (Brooker, "Exponential Backoff And Jitter").
 """
 
-from __future__ import annotations
-
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Inspection queries for a graph's threads, their checkpoints and their states."""
 
-from __future__ import annotations
-
 import datetime
 from typing import Any
 

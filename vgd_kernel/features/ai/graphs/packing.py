@@ -1,7 +1,5 @@
 """Serializes messages for checkpoints, with the same types that can travel between workers."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable
 from typing import Any, NoReturn

@@ -6,8 +6,6 @@ that a crash cut short is as if it had not begun. A pruned journal is written af
 the record's ``start`` then skips the old pages.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections import Counter
 from dataclasses import dataclass, field

@@ -5,8 +5,6 @@ thread's journal, from which another process rebuilds the database. The journal 
 column names, so it does not depend on LangGraph's schema.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sqlite3

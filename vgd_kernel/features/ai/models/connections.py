@@ -1,7 +1,5 @@
 """The base class of provider adapters, which wraps a LangChain chat model."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncGenerator, Mapping, Sequence
 from contextlib import AsyncExitStack, aclosing
 from typing import Any

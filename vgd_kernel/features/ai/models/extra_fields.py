@@ -1,7 +1,5 @@
 """Preserves the reasoning and signature fields that servers add to OpenAI's format."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Translates provider exceptions into `ModelError` messages and codes, and retry delays."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

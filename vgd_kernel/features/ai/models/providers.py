@@ -1,7 +1,5 @@
 """Validates and completes model settings for each provider: URL, key and supported options."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from urllib.parse import urlsplit

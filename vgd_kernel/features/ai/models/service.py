@@ -1,7 +1,5 @@
 """Implements the `ChatModels` service: creates model clients and lists a provider's models."""
 
-from __future__ import annotations
-
 import asyncio
 from typing import Any
 

@@ -4,8 +4,6 @@ The totals are in the flow's global context, so they survive restarts and move w
 Deleting them there resets the count.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from datetime import UTC, datetime
 from typing import Any

@@ -3,8 +3,6 @@
 Requests always stream, so that a slow model can be distinguished from a dead one.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -1,7 +1,5 @@
 """Records the model requests of each tool call and chat turn, since messages lose their usage."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from vgd_kernel.features.ai.chat_models import Usage

@@ -1,7 +1,5 @@
 """Converts a conversation to the LangChain messages that a given provider accepts."""
 
-from __future__ import annotations
-
 import copy
 from collections.abc import Iterator, Sequence
 from itertools import groupby

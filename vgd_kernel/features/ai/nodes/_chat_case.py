@@ -5,8 +5,6 @@ that reach *chat out*. The case replays human answers and (unless it is *live*) 
 stubs, and expects the nodes between them to produce the same messages.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

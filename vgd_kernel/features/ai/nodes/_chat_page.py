@@ -8,8 +8,6 @@ belong to its hash. Unlike a cookie, it is not sent to other ports of the host, 
 cannot send the header, since no preflight is granted.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import gzip

@@ -1,7 +1,5 @@
 """Stores a chat's conversations in SQLite. All calls run on one background thread."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Sequence

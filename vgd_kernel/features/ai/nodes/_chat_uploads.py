@@ -1,7 +1,5 @@
 """Reads documents that are uploaded to a chat, off the event loop and within size limits."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import threading

@@ -1,7 +1,5 @@
 """Converts the result of any kind of tool to the text and images that a model gets."""
 
-from __future__ import annotations
-
 import dataclasses
 import datetime
 import hashlib

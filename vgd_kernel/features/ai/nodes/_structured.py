@@ -1,7 +1,5 @@
 """Asks a model for JSON that matches a schema, with one retry after a validation error."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """The chat model config node: a language model that other nodes share."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Mapping

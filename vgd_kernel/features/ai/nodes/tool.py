@@ -1,7 +1,5 @@
 """The tool node: turns its downstream nodes into a tool that an agent can call."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Mapping, Sequence
 from functools import partial

@@ -4,8 +4,6 @@ Another feature adds a verb with ``cli/device_verb.py``, which defines ``VERB``,
 ``PERMISSION``, ``add_arguments`` and ``run``.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

@@ -1,7 +1,5 @@
 """Detects follow-up questions and expands them with their conversation for retrieval."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 

@@ -1,7 +1,5 @@
 """Gives a node access to vector stores and embedding models, on a dedicated thread."""
 
-from __future__ import annotations
-
 import asyncio
 import hashlib
 import os

@@ -1,7 +1,5 @@
 """Spec constants, form fields and status text that the document nodes share."""
 
-from __future__ import annotations
-
 from collections.abc import Sized
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The embedding model config node: selects the model that computes embeddings."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import ClassVar, Literal, Self
 

@@ -1,7 +1,5 @@
 """The retrieve node: finds the passages in a collection that best match a question."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from typing import Any, Self
 

@@ -1,7 +1,5 @@
 """Downloads a document from a URL, within size and time limits."""
 
-from __future__ import annotations
-
 import time
 from typing import NamedTuple
 

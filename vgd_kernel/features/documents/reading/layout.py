@@ -1,7 +1,5 @@
 """Converts the positioned lines of a PDF page or scan to text, detecting tables and columns."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator, Sequence
 from copy import copy

@@ -1,7 +1,5 @@
 """Reads email with its attachments: MIME messages, mbox files and Outlook files."""
 
-from __future__ import annotations
-
 import codecs
 import datetime
 import email

@@ -4,8 +4,6 @@ Superscripts and slide numbers are marked in the text before conversion. Afterwa
 of the file is looked up in the result, and those that are missing are added.
 """
 
-from __future__ import annotations
-
 import io
 import posixpath
 import re

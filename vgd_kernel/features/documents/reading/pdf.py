@@ -1,7 +1,5 @@
 """Reads PDF files by page with PDFium: text, scans, form values, comments and attachments."""
 
-from __future__ import annotations
-
 import ctypes
 import math
 import re

@@ -1,7 +1,5 @@
 """Builds documents from text that is split at headings, each with its heading path."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from vgd_kernel.features.documents.model import Document

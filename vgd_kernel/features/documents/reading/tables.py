@@ -1,7 +1,5 @@
 """Reads CSV files and workbooks as one document per row, labeling values with column names."""
 
-from __future__ import annotations
-
 import csv
 import datetime
 import io

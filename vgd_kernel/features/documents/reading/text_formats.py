@@ -1,7 +1,5 @@
 """Reads text formats: plain text, Markdown, reStructuredText, notebooks and JSON."""
 
-from __future__ import annotations
-
 import json
 import math
 import re

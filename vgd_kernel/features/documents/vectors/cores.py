@@ -4,8 +4,6 @@ OpenBLAS and OpenMP spin while they wait for their threads. On a machine whose c
 those of a worker are, that makes many small products ten times slower than one thread alone.
 """
 
-from __future__ import annotations
-
 import contextlib
 import threading
 from collections.abc import Iterator

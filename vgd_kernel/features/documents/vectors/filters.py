@@ -7,8 +7,6 @@ A number equals the text that spells it, so ``"80331"`` finds ``80331`` and the 
 ``true`` and ``"true"``. Two texts are equal only if they are identical: ``"007"`` is not ``"7"``.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

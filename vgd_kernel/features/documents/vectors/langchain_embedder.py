@@ -1,7 +1,5 @@
 """Computes embeddings with LangChain, which is imported only when it is selected."""
 
-from __future__ import annotations
-
 import hashlib
 import pkgutil
 import time

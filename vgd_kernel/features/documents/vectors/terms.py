@@ -5,8 +5,6 @@ spaces between words, and Korean attaches particles to them. Such runs become ov
 characters, as in Lucene's CJK analyzer. An ideograph or a Korean syllable is also a term by itself.
 """
 
-from __future__ import annotations
-
 import re
 import unicodedata
 from itertools import pairwise

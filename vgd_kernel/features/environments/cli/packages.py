@@ -1,7 +1,5 @@
 """``vgd packages``: install a flow's Python packages, or delete unused environments."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 from functools import partial

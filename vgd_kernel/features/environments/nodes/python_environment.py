@@ -1,7 +1,5 @@
 """The ``python environment`` node: declares the packages and files that a flow needs."""
 
-from __future__ import annotations
-
 import re
 from pathlib import PureWindowsPath
 

@@ -1,7 +1,5 @@
 """``vgd files list|get|put|rm``: manage the files in a group's space."""
 
-from __future__ import annotations
-
 import argparse
 from datetime import datetime
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Finds the hub that runs in a folder, for commands that use its files directly."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """``vgd space list|unlock|rm``: manage the locked spaces of removed hub users and groups."""
 
-from __future__ import annotations
-
 import argparse
 from datetime import datetime
 from pathlib import Path

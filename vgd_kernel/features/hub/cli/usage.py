@@ -1,7 +1,5 @@
 """``vgd usage``: show the current and past resource usage of spaces and flows."""
 
-from __future__ import annotations
-
 import argparse
 import time
 from pathlib import Path

@@ -1,7 +1,5 @@
 """REST routes for the files of a group's space, which has no JupyterLab."""
 
-from __future__ import annotations
-
 import asyncio
 import base64
 from pathlib import Path

@@ -3,8 +3,6 @@
 In a hub, the server forwards these requests to the service (`web_service.share_routes`).
 """
 
-from __future__ import annotations
-
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 

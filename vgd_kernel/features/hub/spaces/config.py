@@ -1,7 +1,5 @@
 """`SpaceSettings`: the storage locations and system accounts of a hub's spaces."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field

@@ -1,7 +1,5 @@
 """Computes a user's permissions in a space, and names group spaces and role groups."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from vgd_kernel.model.rights import ROLES

@@ -1,7 +1,5 @@
 """Resolves the folder for the spaces of users who have no system account."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings

@@ -5,8 +5,6 @@ with the same home and state folder as their Jupyter server. All other spaces ar
 folder.
 """
 
-from __future__ import annotations
-
 import re
 import shutil
 from dataclasses import dataclass, replace

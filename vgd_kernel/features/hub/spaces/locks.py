@@ -1,7 +1,5 @@
 """Locks the spaces of removed owners, so that they do not run and no namesake inherits them."""
 
-from __future__ import annotations
-
 import json
 import shutil
 import time

@@ -1,7 +1,5 @@
 """Filters the service's credentials out of the environment of a space."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from pathlib import Path
 

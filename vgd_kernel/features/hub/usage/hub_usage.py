@@ -4,8 +4,6 @@ The service merges each running space's ledger into its own, so it also covers i
 of removed users.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 import time

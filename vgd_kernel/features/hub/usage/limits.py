@@ -5,8 +5,6 @@ spaces (``ada``, ``@plant``, ``*`` for each) and their flows (``ada/pump``, ``ad
 the hub's file, the more specific name wins. Between the two files, the lower limit wins.
 """
 
-from __future__ import annotations
-
 import contextlib
 import json
 from collections.abc import Iterator, Mapping

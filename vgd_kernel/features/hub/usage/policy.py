@@ -9,8 +9,6 @@
 - **Workers**, **concurrent jobs**: nothing more starts, and a deployment on too many is stopped.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from itertools import chain

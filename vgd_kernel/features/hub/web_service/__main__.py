@@ -1,7 +1,5 @@
 """``vgd serve --hub``: the entry point of the service, which JupyterHub starts."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import math

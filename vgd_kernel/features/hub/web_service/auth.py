@@ -1,7 +1,5 @@
 """The service's base request handler: authentication and permissions in spaces."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

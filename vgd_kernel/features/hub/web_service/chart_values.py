@@ -3,8 +3,6 @@
 They are what `configure` sets in a ``jupyterhub_config.py``; the hub's image cannot call it.
 """
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

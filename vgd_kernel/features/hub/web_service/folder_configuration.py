@@ -1,7 +1,5 @@
 """`configure_folder`, which configures a hub created by ``vgd hub init``."""
 
-from __future__ import annotations
-
 import shlex
 import sys
 from collections.abc import Mapping, Sequence

@@ -7,8 +7,6 @@ so, and must then be started manually.
 A deployment runs as the user who last deployed it, so a colleague can take it over by deploying.
 """
 
-from __future__ import annotations
-
 import logging
 from collections.abc import Mapping
 from dataclasses import dataclass

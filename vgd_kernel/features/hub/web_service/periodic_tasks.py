@@ -1,7 +1,5 @@
 """The service's periodic tasks: publishing limits, collecting usage, and feature tasks."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

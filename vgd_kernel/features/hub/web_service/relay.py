@@ -6,8 +6,6 @@ only while its owner may run jobs or deployments. The routes are outside the ser
 the hub's proxy does not expose them.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import hashlib

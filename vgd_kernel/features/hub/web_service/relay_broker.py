@@ -5,8 +5,6 @@ the broker keeps a message until the runs that it starts are stored. A space can
 cannot choose its client ID, which would let it take over the session of another space.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

@@ -1,7 +1,5 @@
 """Starts space processes on demand, and stops them when they are idle."""
 
-from __future__ import annotations
-
 import asyncio
 import logging
 import time

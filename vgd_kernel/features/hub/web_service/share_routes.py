@@ -1,7 +1,5 @@
 """The space API routes that the service handles itself: shares and memberships."""
 
-from __future__ import annotations
-
 import secrets
 import time
 from typing import Any

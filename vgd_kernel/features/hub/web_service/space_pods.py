@@ -8,8 +8,6 @@ on one node. So a space that mounts it and the user's server have the same label
 a node with those labels. Whichever starts first matches itself, and may run anywhere.
 """
 
-from __future__ import annotations
-
 import asyncio
 import base64
 import copy

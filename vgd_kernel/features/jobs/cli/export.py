@@ -1,7 +1,5 @@
 """``vgd export airflow|argo FILE``: export a notebook workflow as code for that engine."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import sys

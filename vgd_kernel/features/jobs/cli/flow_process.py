@@ -9,8 +9,6 @@ A stopped run delivers no more messages. Code that awaits is canceled, other cod
 `KeyboardInterrupt`, and both have `STOP_GRACE_S` for their ``finally`` blocks.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import shutil

@@ -1,7 +1,5 @@
 """``vgd import NOTEBOOK``: convert a notebook to a flow file."""  # noqa: N999 - the command is called so
 
-from __future__ import annotations
-
 import argparse
 import json
 from pathlib import Path

@@ -5,8 +5,6 @@ papermill. Anything that would change a notebook's work is refused. Anything els
 exported is listed in a *note*, which also appears at the top of the code.
 """
 
-from __future__ import annotations
-
 from vgd_kernel.features.jobs.exporting.airflow import to_airflow
 from vgd_kernel.features.jobs.exporting.argo import to_argo
 from vgd_kernel.features.jobs.exporting.plans import read_plan

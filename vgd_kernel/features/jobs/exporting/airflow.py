@@ -4,8 +4,6 @@ Values go in the bodies of the tasks and never in an operator's fields, which Ai
 as Jinja templates.
 """
 
-from __future__ import annotations
-
 import keyword
 from collections.abc import Iterator, Mapping
 from datetime import UTC, date

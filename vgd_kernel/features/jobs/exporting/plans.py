@@ -1,7 +1,5 @@
 """The schedule and job settings of an exported workflow, and notes on unsupported ones."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import groupby

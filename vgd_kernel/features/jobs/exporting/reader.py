@@ -3,8 +3,6 @@
 Values come from the node's form, else by name from the payload, else from earlier results.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator, Mapping

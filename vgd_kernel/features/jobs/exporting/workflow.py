@@ -1,7 +1,5 @@
 """The engine-independent model of a notebook workflow, and helpers for the code writers."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 import unicodedata

@@ -1,7 +1,5 @@
 """Turns what a message carries into the attachments of an email. Blocks."""
 
-from __future__ import annotations
-
 import datetime
 import tempfile
 from collections.abc import Iterator, Mapping

@@ -1,7 +1,5 @@
 """Validates and renders the text templates of the send email and notify nodes."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from html import escape

@@ -1,7 +1,5 @@
 """The ``POST /mail`` route, which sends a flow's email through the platform's mail server."""
 
-from __future__ import annotations
-
 import asyncio
 from dataclasses import asdict
 

@@ -1,7 +1,5 @@
 """The HTML page of a job's report: a header with its owner, time and downloads, and the report."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 from datetime import UTC, datetime
 from urllib.parse import urlencode

@@ -1,7 +1,5 @@
 """The REST route for a job's report, as a page, a PDF or its files."""
 
-from __future__ import annotations
-
 import asyncio
 import mimetypes
 from pathlib import Path

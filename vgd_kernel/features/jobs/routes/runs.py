@@ -1,7 +1,5 @@
 """REST routes for the runs, logs and backfills of jobs, for events, and for the calendar."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from pydantic import Field

@@ -1,7 +1,5 @@
 """The flow graph as run history sees it: wires, side effects and inputs of each node."""
 
-from __future__ import annotations
-
 import glob
 import json
 import re

@@ -7,8 +7,6 @@ of its messages, the name of the ``value`` with those that were kept, and their 
 item each, with ``number``, ``time``, ``sender``, ``port``, ``rows`` and ``omitted``.
 """
 
-from __future__ import annotations
-
 import hashlib
 import re
 import time

@@ -1,7 +1,5 @@
 """Serializes and deserializes the messages of a run history."""
 
-from __future__ import annotations
-
 import gzip
 import hashlib
 import json

@@ -9,8 +9,6 @@ the notebook's latest flow run used; its other entries are *superseded*. A liste
 entry belongs to an attempt that did not finish.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 import os

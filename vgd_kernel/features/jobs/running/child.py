@@ -1,7 +1,5 @@
 """The child's side of a run's process: reads its task, and reports progress and results."""
 
-from __future__ import annotations
-
 import contextlib
 import io
 import json

@@ -3,8 +3,6 @@
 A due time is ISO 8601 text with the UTC offset of the job's zone: ``2026-03-29T06:00:00+02:00``.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import date, datetime
 from typing import Any

@@ -3,8 +3,6 @@
 A worker that lacks files answers with their hashes, and gets the order again with those files.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace

@@ -7,8 +7,6 @@ read it as ``${NAME}`` or ``env.get("NAME")``. Every flow also has:
 - ``run_for_s``: the duration of the run in seconds; 0 runs until idle.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Mapping
 from pathlib import Path

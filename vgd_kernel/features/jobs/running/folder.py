@@ -1,7 +1,5 @@
 """Creates and reads the folder of a run: its executed copy, log, record, results and files."""
 
-from __future__ import annotations
-
 import itertools
 import secrets
 from datetime import datetime

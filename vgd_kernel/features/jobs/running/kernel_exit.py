@@ -1,7 +1,5 @@
 """Makes ``exit()`` in a notebook work as in a script, and explains why a kernel ended."""
 
-from __future__ import annotations
-
 import re
 import signal
 from typing import Any

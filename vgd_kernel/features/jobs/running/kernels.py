@@ -1,7 +1,5 @@
 """Finds the kernel for a notebook, and checks that it is installed."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook

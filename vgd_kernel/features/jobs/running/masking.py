@@ -3,8 +3,6 @@
 Unlike `redaction.redact`, it also masks short secrets, where they are whole words.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """Pins a flow's node types, so that a worker without a package does not use built-in ones."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Parameters of a notebook, read from its first cell tagged ``parameters``."""
 
-from __future__ import annotations
-
 import ast
 import io
 import json

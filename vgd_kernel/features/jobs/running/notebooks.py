@@ -1,7 +1,5 @@
 """Runs the notebooks of notebook nodes, with a concurrency limit and a cache."""
 
-from __future__ import annotations
-
 import asyncio
 import os
 import secrets

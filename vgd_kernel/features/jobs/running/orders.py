@@ -1,7 +1,5 @@
 """The request and response that a server and a Dask worker exchange for a job run."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

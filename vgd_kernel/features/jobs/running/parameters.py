@@ -1,7 +1,5 @@
 """The parameters of notebooks and flows, and the conversion of values to their types. Pure."""
 
-from __future__ import annotations
-
 import ast
 import json
 import math

@@ -1,7 +1,5 @@
 """Writes and reads a run's named results, in a notebook's outputs or a flow's results file."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Reads the kind and parameters of a job's target (a notebook or flow), and checks values."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any, Literal

@@ -1,7 +1,5 @@
 """Runs jupyter-scheduler's jobs with this package's runner (the extra ``scheduler``)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from traitlets.config import Config

@@ -1,7 +1,5 @@
 """Offers jupyter-scheduler one environment: the server's own, without conda."""
 
-from __future__ import annotations
-
 import sys
 
 from jupyter_scheduler.environments import EnvironmentManager

@@ -1,7 +1,5 @@
 """Executes jupyter-scheduler's jobs, converting their string parameters to the declared types."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 from pathlib import Path

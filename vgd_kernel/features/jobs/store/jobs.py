@@ -5,8 +5,6 @@ transaction that stores its runs, and only if it is unchanged since it was read.
 dies at any point, or a second process, neither loses nor duplicates a run.
 """
 
-from __future__ import annotations
-
 import hashlib
 import json
 from collections.abc import Iterable, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The tables of job runs and of their pending notifications."""
 
-from __future__ import annotations
-
 import json
 import sqlite3
 from collections.abc import Callable, Iterable

@@ -1,7 +1,5 @@
 """``vgd operator``: keep the ``VisualGridDevflow`` resources of a namespace running."""
 
-from __future__ import annotations
-
 import argparse
 import asyncio
 import json

@@ -7,8 +7,6 @@ moves literal secrets out of the flow, so the digest covers those, too.
 Secrets reach the pods as variables, straight from their Secrets; the flow only names the variables.
 """
 
-from __future__ import annotations
-
 import copy
 import hashlib
 import itertools

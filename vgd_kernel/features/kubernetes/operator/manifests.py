@@ -5,8 +5,6 @@ running worker over its link. The Secret is what a container starts with, so it 
 after half of a lifetime.
 """
 
-from __future__ import annotations
-
 import base64
 import copy
 import hashlib

@@ -11,8 +11,6 @@ The next step follows from the objects alone, so the operator may be killed at a
 Commands run in the container ``worker``, as with ``kubectl exec``.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import inspect

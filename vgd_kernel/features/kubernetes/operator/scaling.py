@@ -10,8 +10,6 @@ flow that keeps up has no queue, so CPU load also counts. A newly started operat
 and waits one full window.
 """
 
-from __future__ import annotations
-
 import math
 import statistics
 from collections import Counter, deque

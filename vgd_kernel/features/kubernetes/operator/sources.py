@@ -1,7 +1,5 @@
 """Resolves the flow file and the secret values that a resource refers to."""
 
-from __future__ import annotations
-
 import base64
 import math
 import time

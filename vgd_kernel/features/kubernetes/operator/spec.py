@@ -1,7 +1,5 @@
 """Models of a resource's ``spec``. The chart's CRD documents and validates each field."""
 
-from __future__ import annotations
-
 from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError

@@ -4,8 +4,6 @@
 all pods. While a change is rejected, the previous revision keeps running.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any

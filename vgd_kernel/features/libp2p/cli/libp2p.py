@@ -1,7 +1,5 @@
 """``vgd libp2p install|status``: install js-libp2p for the libp2p nodes."""
 
-from __future__ import annotations
-
 import argparse
 from pathlib import Path
 

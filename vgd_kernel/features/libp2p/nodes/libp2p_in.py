@@ -1,7 +1,5 @@
 """The libp2p in node, which accepts streams from other peers."""
 
-from __future__ import annotations
-
 from pydantic import Field
 
 from vgd_kernel.features.libp2p.model import Framing

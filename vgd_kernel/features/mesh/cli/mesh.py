@@ -1,7 +1,5 @@
 """``vgd mesh``: show the machines, their links and their running flows."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import time

@@ -1,7 +1,5 @@
 """``vgd servers``: list, add and remove the servers that share state."""
 
-from __future__ import annotations
-
 import argparse
 import json
 

@@ -1,7 +1,5 @@
 """Creates, shrinks and dissolves a server group while the platform runs."""
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import logging

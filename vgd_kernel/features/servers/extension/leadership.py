@@ -5,8 +5,6 @@ started serves reads from the local replica. A write waits for the election, and
 with the reason.
 """
 
-from __future__ import annotations
-
 import asyncio
 import contextlib
 import json

@@ -1,7 +1,5 @@
 """The model adapter for Anthropic's Messages API."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import anthropic

@@ -1,7 +1,5 @@
 """The model adapter for Amazon Bedrock's Converse API."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import AsyncGenerator, Sequence
 from concurrent.futures import ThreadPoolExecutor

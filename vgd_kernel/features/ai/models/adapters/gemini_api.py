@@ -1,7 +1,5 @@
 """The model adapter for Google's Gemini API."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import httpx

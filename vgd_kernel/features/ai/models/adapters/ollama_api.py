@@ -1,7 +1,5 @@
 """The adapter for Ollama's native API; its OpenAI API ignores num_ctx and truncates silently."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import AsyncGenerator, AsyncIterator, Sequence
 from contextlib import aclosing

@@ -1,7 +1,5 @@
 """The model adapter for OpenAI, Azure OpenAI and OpenAI-compatible servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import openai
