@@ -1,4 +1,4 @@
-// Exposes js-yaml to `vgd_kernel/model/js/yaml_text.py`.
+// Exposes js-yaml to `vgd_kernel/model/js/libraries.py`.
 import { load } from 'js-yaml';
 
 const isScalar = value =>

@@ -9,7 +9,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.yaml_text import yaml_reader
+from vgd_kernel.model.js.libraries import yaml_reader
 from vgd_kernel.testing import FakeContext
 
 parse_yaml = yaml_reader(FakeContext())

@@ -1,4 +1,4 @@
-"""Makes a notebook whose code builds a flow, with the flow's positions as its layout.
+"""Generates the cell for a whole flow, or a notebook with the flow's positions as its layout.
 
 The Jupyter server does not import the notebook layer, so it runs this module as a program. That
 reads the arguments of `notebook_for` as JSON, and prints the ``notebook`` or an ``error``.
@@ -8,16 +8,37 @@ from __future__ import annotations
 
 import json
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.model import installed
+from vgd_kernel.model import Registry, installed
 from vgd_kernel.model.convert.to_notebook import new_cell, new_notebook
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.security.secret_stripping import without_secrets
-from vgd_kernel.notebook.cells.code import code_and_entries
+from vgd_kernel.notebook.cells.comparison import with_appearance
 from vgd_kernel.notebook.cells.layout import layout_record
+from vgd_kernel.notebook.cells.writer import new_cell as write_cell
+from vgd_kernel.notebook.flow import Flow
+
+
+def code_for(entries: Sequence[Mapping[str, Any]], name: str, registry: Registry) -> str:
+    """Return a cell that builds and shows a flow, as if it had been drawn from ``Flow(name)``.
+
+    Raises:
+        EditRefused: The flow cannot be written as code.
+    """
+    return code_and_entries(entries, name, registry)[0]
+
+
+def code_and_entries(
+    entries: Sequence[Mapping[str, Any]], name: str, registry: Registry
+) -> tuple[str, list[Entry]]:
+    """Return the result of `code_for`, and the entries that it builds, with their appearance."""
+    text, replay = write_cell(Flow, entries, name, registry)
+    originals = {entry["id"]: entry for entry in entries}
+    built = replay.placed.items()
+    return text.written, [with_appearance(entry, originals.get(id, entry)) for id, entry in built]
 
 
 def notebook_for(flow: Sequence[Entry], name: str, *, starter: bool = False) -> dict[str, Any]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import atexit
 import contextlib
 import itertools
 import json
@@ -17,7 +18,7 @@ from typing import TYPE_CHECKING, Any, Self
 from uuid import uuid4
 from weakref import WeakValueDictionary
 
-from vgd_kernel.app import job_history, start_run
+from vgd_kernel.app import check_flow, job_history, start_run
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOptions
 from vgd_kernel.engine.debugging.buffers import BoundedBuffer
@@ -25,7 +26,7 @@ from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
 from vgd_kernel.engine.measurement.metrics import NodeMetrics
-from vgd_kernel.engine.reporting.verdict import Verdict
+from vgd_kernel.engine.reporting.verdict import Failure, Verdict
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
@@ -49,7 +50,6 @@ from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
-from vgd_kernel.notebook.script_warnings import is_step_warning, print_doubts, print_failures
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
 from vgd_kernel.services.pins import read_pin
@@ -81,6 +81,9 @@ _BY_STATE_FILE: WeakValueDictionary[Path, LiveRun] = WeakValueDictionary()
 PostFrame = Callable[[dict[str, Any]], None]
 State = str | Path | Mapping[str, Any] | None
 """A file or folder that persists node state and context, or a snapshot to resume from."""
+
+
+logger = logging.getLogger(__name__)
 
 
 class LiveRun(ExtendedRun):
@@ -822,3 +825,48 @@ def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> Flow
     usable = with_usable_pins(document, pins=pins)
     report_pins(usable)
     return with_pins(usable, registry)
+
+
+def print_doubts(name: str, document: FlowDocument, registry: Registry) -> None:
+    """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
+    kinds = (registry.get(str(entry["type"])) for entry in document)
+    if any(kind is not None and kind.spec.step for kind in kinds):
+        for problem in check_flow(document, registry):
+            if problem.severity == "warning" and problem.code == "config":
+                logger.warning('Warning in flow "%s": %s', name or "flow", problem)
+
+
+def is_step_warning(run: Run, record: LogRecord) -> bool:
+    """Return whether a workflow step has logged a warning, such as that it was reused."""
+    plan = run.plan_of(record.node) if record.level == "warn" else None
+    return bool(plan and plan.config and plan.config.spec.step)
+
+
+def print_failures(run: Run) -> None:
+    """Log a warning for each skipped node now, and later for a node's first unhandled error.
+
+    A script has no canvas or cell output to show them.
+
+    The warnings of workflow steps, such as a misspelled parameter, are logged too. Python prints
+    them to standard error unless the program has configured logging.
+    """
+
+    def warn(failure: Failure) -> None:
+        logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
+
+    def observe(event: Event) -> None:
+        if isinstance(event, LogRecord) and (
+            run.unhandled.records.get(event.node) is event or is_step_warning(run, event)
+        ):
+            warn(Failure.of_error(event))
+
+    def warn_if_busy() -> None:
+        if run.is_batch and not run.is_idle:
+            text = "The program ended before the run did. Call run.wait(None) to wait for it."
+            logger.warning('Warning in flow "%s": %s', run.options.name or "flow", text)
+
+    atexit.register(warn_if_busy)
+    run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
+    for failure in run.verdict().failures:
+        warn(failure)
+    run.observe(observe)

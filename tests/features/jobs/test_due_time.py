@@ -8,8 +8,8 @@ import pytest
 from vgd_kernel.features.jobs.backfill import plan
 from vgd_kernel.features.jobs.decisions import Limits, decide_due
 from vgd_kernel.features.jobs.model import FieldError, Job, JobRun
-from vgd_kernel.features.jobs.running.due_time import due_source, due_value
 from vgd_kernel.features.jobs.running.notebook_parameters import notebook_parameters
+from vgd_kernel.features.jobs.running.parameters import due_source, due_value
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.model.errors import FlowError

@@ -14,7 +14,7 @@ from waiting import until
 
 from vgd_kernel.nodes.network._mqtt_values import to_payload
 from vgd_kernel.nodes.network._tcp_values import datagram
-from vgd_kernel.services.network.mqtt_properties import pack_text
+from vgd_kernel.services.network.mqtt_packets import pack_text
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 CUT = "x \ud83d"

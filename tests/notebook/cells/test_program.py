@@ -17,11 +17,11 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
-from vgd_kernel.notebook.cells.code import code_and_entries, code_for
 from vgd_kernel.notebook.cells.comparison import wires_in
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
 from vgd_kernel.notebook.copies import Copies, Copy
 from vgd_kernel.notebook.drawn import notebook as notebooks
+from vgd_kernel.notebook.flow_notebook import code_and_entries, code_for
 
 START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
 HEAD = 'from vgd_kernel import Flow, col, msg\nflow = Flow("x")\n'

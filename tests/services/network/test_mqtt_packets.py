@@ -11,8 +11,13 @@ from hypothesis import strategies as st
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.mqtt_packets import PacketReader, publish_packet, read_publish
-from vgd_kernel.services.network.mqtt_properties import pack_properties, read_properties
+from vgd_kernel.services.network.mqtt_packets import (
+    PacketReader,
+    pack_properties,
+    publish_packet,
+    read_properties,
+    read_publish,
+)
 from vgd_kernel.services.network.mqtt_session import Session
 
 

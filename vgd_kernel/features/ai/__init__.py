@@ -32,7 +32,6 @@ FEATURE = Feature(
         "models.failures",
         "nodes._exchange",
         "nodes._model_nodes",
-        "nodes._structured",
         "nodes._turns",
         "notebook.chat",
         "notebook.chat_wiring",

@@ -15,7 +15,6 @@ from typing import Any
 from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
-from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
     FILLS_VARIABLE,
     LOG,
@@ -27,7 +26,7 @@ from vgd_kernel.features.jobs.running.folder import (
     warning_of,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
-from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.parameters import NOT_FOR_TIMES, TargetError, due_value
 from vgd_kernel.features.jobs.running.results import notebook_results, read_results
 from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.features.jobs.running.written import WRITTEN

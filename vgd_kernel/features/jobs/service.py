@@ -32,7 +32,7 @@ from vgd_kernel.features.jobs.model import (
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
 from vgd_kernel.features.jobs.running import JobRunner
-from vgd_kernel.features.jobs.running.due_time import date_format
+from vgd_kernel.features.jobs.running.parameters import date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobFileTable, JobTable

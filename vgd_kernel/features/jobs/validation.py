@@ -31,11 +31,15 @@ from vgd_kernel.features.jobs.notebook_secrets import (
     with_references,
 )
 from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
-from vgd_kernel.features.jobs.running.due_time import due_value
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
-from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError, type_warnings
+from vgd_kernel.features.jobs.running.parameters import (
+    ParameterError,
+    TargetError,
+    due_value,
+    type_warnings,
+)
 from vgd_kernel.features.jobs.running.targets import (
     FLOW,
     kind_of,

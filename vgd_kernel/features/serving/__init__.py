@@ -11,7 +11,7 @@ worker alike.
   `rows` converts the data.
 - `predictor`: the active versions. `batching`: one queue per version. `scaling`: its replica count.
   `replicas`, `dask_replicas`: where the replicas run.
-- `launcher`, `http_server`, `api`, `bodies`, `open_inference`, `jobs`: the HTTP service.
+- `launcher`, `http_server`, `api`, `open_inference`, `jobs`: the HTTP service.
 - `shipping`: the server sends model files to a worker, by hash, before a flow starts there.
 - `nodes`: *predict*, which calls `service`, or a remote service through `remote`.
 """

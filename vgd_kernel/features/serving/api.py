@@ -7,8 +7,9 @@ import hmac
 import time
 from collections.abc import Iterable, Iterator, Mapping
 from importlib import metadata
-from typing import Annotated, Any
+from typing import Annotated, Any, TypeVar
 
+import msgspec
 from fastapi import FastAPI, Query, Request, Response
 from fastapi.exceptions import RequestValidationError
 from prometheus_client import (
@@ -24,19 +25,14 @@ from starlette.exceptions import HTTPException
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Receive, Scope, Send
 
-from vgd_kernel.features.serving import bodies, open_inference
+from vgd_kernel.features.serving import open_inference
 from vgd_kernel.features.serving.batching import MAX_WAITING_ROWS, Batcher
-from vgd_kernel.features.serving.bodies import (
-    PredictRequest,
-    PredictResponse,
-    documented,
-    json_response,
-)
 from vgd_kernel.features.serving.errors import (
     BusyError,
     DataError,
     TooLargeError,
     UnknownModelError,
+    brief,
 )
 from vgd_kernel.features.serving.jobs import MAX_JOBS, MAX_RUNNING, Jobs
 from vgd_kernel.features.serving.metrics import ERRORS, JOBS, OF_BATCHERS, REQUESTS
@@ -52,15 +48,24 @@ from vgd_kernel.features.serving.rows import (
     rows_of,
 )
 from vgd_kernel.features.serving.versions import Version
-from vgd_kernel.model.errors import PeerError, VgdError
+from vgd_kernel.model.errors import FlowError, PeerError, VgdError
+from vgd_kernel.system import http
 from vgd_kernel.system.http import is_local_host, is_own_origin
 from vgd_kernel.system.tasks import wait_for_event
+
+BodyT = TypeVar("BodyT")
+
+MAX_BODY_BYTES = 16 * 2**20
+MAX_ROWS = 10_000
+MAX_JOB_ROWS = 1_000_000
+BODY_LIMIT_S = 60.0
+
 
 _VERSION = metadata.version("visualgriddev")
 
 LIMITS = (
-    f"A request can have at most {bodies.MAX_BODY_BYTES >> 20} MiB, {MAX_DEPTH} levels of "
-    f"nesting and {bodies.MAX_ROWS:,} rows, and a job at most {bodies.MAX_JOB_ROWS:,} rows "
+    f"A request can have at most {MAX_BODY_BYTES >> 20} MiB, {MAX_DEPTH} levels of "
+    f"nesting and {MAX_ROWS:,} rows, and a job at most {MAX_JOB_ROWS:,} rows "
     f"(otherwise 413). At most {MAX_WAITING_ROWS:,} rows can be queued per version, and "
     f"{MAX_RUNNING} jobs can run at once (otherwise 503). The last {MAX_JOBS} jobs are retained "
     "in memory for an hour."
@@ -74,6 +79,88 @@ _STATUSES = (
 )
 
 
+class PredictRequest(msgspec.Struct, forbid_unknown_fields=True):
+    """Data for a model."""
+
+    data: Annotated[Any, msgspec.Meta(description="One row, or a list of rows.")]
+    model: Annotated[
+        str, msgspec.Meta(description="The model name, if several models are served.")
+    ] = ""
+    model_type: Annotated[
+        str, msgspec.Meta(description="onnx, sklearn, python, huggingface, or a model's name.")
+    ] = ""
+    node_id: Annotated[
+        str, msgspec.Meta(max_length=200, description="The requester; echoed in the response.")
+    ] = ""
+    version: Annotated[int, msgspec.Meta(ge=0, description="0 selects the active version.")] = 0
+
+
+class PredictResponse(msgspec.Struct):
+    """The first output of the model as prediction, the others by name; lists for several rows."""
+
+    model: str
+    model_type: str
+    version: int
+    prediction: Any
+    outputs: dict[str, Any]
+    node_id: str
+
+
+async def read_body(request: Request, kind: type[BodyT]) -> BodyT:
+    """Parse a body as JSON, whatever its content type, with msgspec, which is much faster.
+
+    Raises:
+        DataError: It is too large, too slow, or does not match ``kind``.
+    """
+    length = request.headers.get("content-length")
+    try:
+        async with asyncio.timeout(BODY_LIMIT_S):
+            body = await http.read_all(request.receive, MAX_BODY_BYTES, length)
+    except TimeoutError:
+        body = None
+    except http.TooLargeError:
+        text = "The request is larger than 16 MiB. Split the rows across several requests."
+        raise TooLargeError(text) from None
+    if body is None:
+        raise DataError(f"The request was not fully received within {BODY_LIMIT_S:g} s.")
+    try:
+        return msgspec.json.decode(body.removeprefix(b"\xef\xbb\xbf"), type=kind)
+    except RecursionError:
+        raise TooLargeError("The request is nested too deeply; expected rows.") from None
+    except ValueError as error:
+        raise DataError(
+            f"Could not parse the request: {brief(error)}. Send UTF-8 JSON as described at /docs."
+        ) from None
+
+
+def json_response(
+    content: Any, status: int = 200, headers: dict[str, str] | None = None
+) -> Response:
+    """Return a JSON response; NaN becomes null.
+
+    Raises:
+        FlowError: A model's output is not JSON serializable.
+    """
+    try:
+        return Response(msgspec.json.encode(content), status, headers, "application/json")
+    except (TypeError, ValueError) as error:
+        raise FlowError(f"The model's output is not JSON serializable: {brief(error)}.") from None
+
+
+def documented(request: type, response: type | None = None) -> dict[str, Any]:
+    """Return the OpenAPI description of an operation's bodies; see `components` for schemas."""
+
+    def content(kind: type) -> dict[str, Any]:
+        return {"application/json": {"schema": {"$ref": f"#/components/schemas/{kind.__name__}"}}}
+
+    responses = {"responses": {"200": {"content": content(response)}}} if response else {}
+    return {"requestBody": {"required": True, "content": content(request)}, **responses}
+
+
+def components(*kinds: type) -> dict[str, Any]:
+    return msgspec.json.schema_components(kinds, ref_template="#/components/schemas/{name}")[1]
+
+
 class _Routes:
     """The route handlers; their docstrings appear in the OpenAPI document."""
 
@@ -85,7 +172,7 @@ class _Routes:
 
     async def predict(self, request: Request) -> Response:
         """Predict one row or several. Requests that arrive together are run as one batch."""
-        body = await bodies.read(request, PredictRequest)
+        body = await read_body(request, PredictRequest)
         batcher = await self._batcher_for(body)
         rows, is_single = rows_of(plain(body.data), batcher.version.signature)
         result = prediction_of(batcher.version, await self._run(batcher, rows), is_single=is_single)
@@ -94,11 +181,11 @@ class _Routes:
 
     async def start_job(self, request: Request) -> Response:
         """Predict in the background. Fetch the result from the address in `Location`."""
-        body = await bodies.read(request, PredictRequest)
+        body = await read_body(request, PredictRequest)
         data = await asyncio.to_thread(plain, body.data)
         batcher = await self._batcher_for(body)
         rows, is_single = rows_of(data, batcher.version.signature)
-        _check_count(rows, bodies.MAX_JOB_ROWS, "Split them into several jobs.")
+        _check_count(rows, MAX_JOB_ROWS, "Split them into several jobs.")
         job = self._jobs.start(batcher, rows, node_id=body.node_id, is_single=is_single)
         return json_response(job.to_json(), 202, {"Location": f"/jobs/{job.id}"})
 
@@ -150,7 +237,7 @@ class _Routes:
         return json_response({"name": name, "ready": True})
 
     async def infer(self, name: str, request: Request) -> Response:
-        body = await bodies.read(request, InferenceRequest)
+        body = await read_body(request, InferenceRequest)
         batcher = await self._predictor(name).choose(_number(request))
         outputs = await self._run(batcher, open_inference.rows_in(body, batcher.version))
         return json_response(open_inference.response(body, batcher.version, outputs))
@@ -169,7 +256,7 @@ class _Routes:
         return json_response({"error": text.encode(errors="replace").decode()}, status, headers)
 
     async def _run(self, batcher: Batcher, rows: Rows) -> Outputs:
-        _check_count(rows, bodies.MAX_ROWS, "Send them to /jobs.")
+        _check_count(rows, MAX_ROWS, "Send them to /jobs.")
         started_s = time.perf_counter()
         outputs = await batcher.run(rows)
         self._metrics.succeeded(batcher.version, time.perf_counter() - started_s)
@@ -246,7 +333,7 @@ def _complete(app: FastAPI, *, has_token: bool) -> None:
     def openapi() -> dict[str, Any]:
         document = generate()
         parts = document.setdefault("components", {})
-        schemas = bodies.components(PredictRequest, PredictResponse, InferenceRequest)
+        schemas = components(PredictRequest, PredictResponse, InferenceRequest)
         parts.setdefault("schemas", {}).update(schemas)
         if has_token:
             parts["securitySchemes"] = {"token": {"type": "http", "scheme": "bearer"}}

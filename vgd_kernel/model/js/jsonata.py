@@ -37,7 +37,7 @@ from vgd_kernel.model.js.jsonata_rewriting import (
     wrong_range,
 )
 from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, compile_selector
-from vgd_kernel.model.js.moments import Moment, MomentLibrary
+from vgd_kernel.model.js.libraries import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.python.libraries import load_on_lasting_thread

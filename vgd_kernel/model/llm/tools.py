@@ -8,7 +8,6 @@ A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer 
 
 from __future__ import annotations
 
-import inspect
 import mimetypes
 import re
 from collections import deque
@@ -17,14 +16,12 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from functools import cached_property
 from pathlib import Path, PurePath
-from types import GeneratorType
 from typing import Any, Literal, Protocol, runtime_checkable
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.python.signatures import read_signature
 from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import guard_of
@@ -43,12 +40,6 @@ NOTE = "visualgriddev/note"
 
 SOURCES = "visualgriddev/sources"
 """The metadata key of the sources of an offer's answer."""
-
-
-CALL = "_call"
-"""The property in which a *tool* node passes the arguments for a plain function."""
-
-_MESSAGE_NAMES = ("m", "message", "msg")
 
 
 class ArgumentError(CallError):
@@ -327,47 +318,3 @@ def missing_property(name: str) -> CallError:
 def _passed(msg: Mapping[str, Any]) -> Mapping[str, Any]:
     passed = msg.get(_PASSED)
     return passed if isinstance(passed, Mapping) else {}
-
-
-def takes_arguments(function: Callable[..., Any]) -> bool:
-    """Return whether a function behind a tool is written for arguments, not for the message.
-
-    >>> takes_arguments(lambda city: 1), takes_arguments(lambda msg, limit=3: 1)
-    (True, False)
-    """
-    parameters = list(read_signature(function).parameters.values())
-    if not parameters:
-        return True
-    first, *others = parameters
-    if first.name not in _MESSAGE_NAMES or first.annotation in (str, "str"):
-        return True
-    return any(
-        each.default is each.empty and each.kind is each.POSITIONAL_OR_KEYWORD for each in others
-    )
-
-
-def _listed(result: Any) -> Any:
-    return list(result) if isinstance(result, (GeneratorType, map, filter, zip)) else result
-
-
-def answering_calls(function: Callable[..., Any]) -> Callable[[Message], Any]:
-    """Return a function of the message that also answers the calls of a *tool* node.
-
-    For a call, the function gets the call's arguments, not its message.
-    """
-    if not inspect.isfunction(function) or not takes_arguments(function):
-        return function
-
-    def answer(msg: Message) -> Any:
-        if CALL not in msg:
-            return function(msg)
-        msg["payload"] = _listed(function(**msg.pop(CALL)))
-        return msg
-
-    async def answer_later(msg: Message) -> Any:
-        if CALL not in msg:
-            return await function(msg)
-        msg["payload"] = _listed(await function(**msg.pop(CALL)))
-        return msg
-
-    return answer_later if inspect.iscoroutinefunction(function) else answer

@@ -22,7 +22,7 @@ from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, ThrownError, field_problem
 from vgd_kernel.model.js.json_errors import json_error
 from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.moments import MomentLibrary
+from vgd_kernel.model.js.libraries import MomentLibrary
 from vgd_kernel.model.js.regex import compile_regex
 from vgd_kernel.model.js.values import to_iso, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED, Message, copier

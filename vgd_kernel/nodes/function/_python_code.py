@@ -19,7 +19,7 @@ from typing import Any, Literal
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.llm.tools import answering_calls
+from vgd_kernel.model.llm.tool_functions import answering_calls
 from vgd_kernel.model.python.code_analysis import python_paths
 from vgd_kernel.model.python.results import emit_result, is_message_list
 from vgd_kernel.model.python.syntax import parse_python

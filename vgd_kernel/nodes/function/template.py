@@ -24,9 +24,9 @@ from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.errors import ExpressionError, ThrownError, explained
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked, has_environment
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.libraries import yaml_reader
 from vgd_kernel.model.js.mustache import LookUp, compile_template
 from vgd_kernel.model.js.values import truthy, type_name
-from vgd_kernel.model.js.yaml_text import yaml_reader
 from vgd_kernel.model.values.typed_inputs import (
     Put,
     compile_target,

@@ -9,8 +9,8 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.libraries import yaml_reader
 from vgd_kernel.model.js.values import type_name
-from vgd_kernel.model.js.yaml_text import yaml_reader
 from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
 

@@ -4,5 +4,5 @@
 `replay` builds the flow that any version of that text describes, without running the user's code.
 `writer` changes the text until its replay equals what the canvas wants, with the edits of `fields`,
 `nodes`, `wires` and `sources`; `editor` verifies each one, and `writer` then cleans up. `program`
-is the API for all this, and `code` writes a whole flow.
+is the API for all this.
 """

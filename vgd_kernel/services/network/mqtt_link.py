@@ -10,7 +10,7 @@ from typing import Any
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import reason as reason_of
-from vgd_kernel.services.network.mqtt_properties import read_properties
+from vgd_kernel.services.network.mqtt_packets import read_properties
 
 _REFUSALS = {
     1: "Connection refused: Unacceptable protocol version",

@@ -2,7 +2,7 @@
 
 import time
 
-from vgd_kernel.features.kubernetes.operator.manifests import pods_to_renew, renewed_identities
+from vgd_kernel.features.kubernetes.operator.identities import due, renewed
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 
@@ -19,17 +19,10 @@ def test_a_certificate_is_due_when_missing_half_over_revoked_or_of_another_autho
     signed = {
         pod: authority.sign(to_pem(make_request(key)), pod, "worker").decode() for pod in "ab"
     }
-    data = renewed_identities(
-        {}, described(authority), dict.fromkeys("ab", key_to_pem(key).decode()), signed
-    )
-    assert pods_to_renew("abc", data, described(authority), now_s) == ["c"]
-    assert pods_to_renew("ab", data, described(authority), now_s + 0.6 * LIFETIME_S) == ["a", "b"]
-    assert pods_to_renew("ab", {**data, "a.crt": "ZGFtYWdlZA=="}, described(authority), now_s) == [
-        "a"
-    ]
-    assert pods_to_renew("ab", data, described(Authority.create(tmp_path / "b")), now_s) == [
-        "a",
-        "b",
-    ]
+    data = renewed({}, described(authority), dict.fromkeys("ab", key_to_pem(key).decode()), signed)
+    assert due("abc", data, described(authority), now_s) == ["c"]
+    assert due("ab", data, described(authority), now_s + 0.6 * LIFETIME_S) == ["a", "b"]
+    assert due("ab", {**data, "a.crt": "ZGFtYWdlZA=="}, described(authority), now_s) == ["a"]
+    assert due("ab", data, described(Authority.create(tmp_path / "b")), now_s) == ["a", "b"]
     authority.revoke("b")
-    assert pods_to_renew("ab", data, described(authority), now_s) == ["b"]
+    assert due("ab", data, described(authority), now_s) == ["b"]

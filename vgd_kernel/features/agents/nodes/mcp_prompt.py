@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from vgd_kernel.features.agents.calls import Call
-from vgd_kernel.features.agents.nodes import _arguments, _mcp
+from vgd_kernel.features.agents.nodes import _mcp
 from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallHandler, CallingNode
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
@@ -40,14 +40,14 @@ class McpPrompt(CallingNode):
         form={
             "server": hint(),
             "prompt": hint(widget="offered"),
-            **_arguments.arguments_form("prompt"),
+            **_mcp.arguments_form("prompt"),
             **CALLING_FORM,
         },
     )
 
     server: str = _mcp.server_field()
     prompt: str = text_field(title="Prompt", description="Leave empty to use msg.prompt.")
-    arguments: dict[str, Any] = _arguments.arguments_field()
+    arguments: dict[str, Any] = _mcp.arguments_field()
     fields: dict[str, Any] = hidden_field({})
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
@@ -56,11 +56,11 @@ class McpPrompt(CallingNode):
         if field == "prompt":
             return [prompt["name"] for prompt in prompts]
         chosen = [prompt for prompt in prompts if prompt["name"] == self.prompt.strip()]
-        return [json.dumps(_arguments.form_schema(_schema(prompt))) for prompt in chosen]
+        return [json.dumps(_mcp.form_schema(_schema(prompt))) for prompt in chosen]
 
     def start(self, ctx: Context) -> Receive:
         link: Link = shared_by(ctx, self.server, "mcp server").link
-        fixed = _arguments.fixed_arguments(ctx, self.arguments)
+        fixed = _mcp.fixed_arguments(ctx, self.arguments)
 
         async def prepare(msg: Message) -> tuple[Link, Call]:
             name, payload = self.prompt.strip() or str(msg.get("prompt") or ""), msg.get("payload")
@@ -68,7 +68,7 @@ class McpPrompt(CallingNode):
             if not isinstance(payload, dict):
                 prompts = (await link.call(_mcp.call_of(link, "list:prompts"))).payload
                 schema = next((_schema(each) for each in prompts if each["name"] == name), {})
-            arguments = _arguments.with_payload(fixed(msg), payload, schema)
+            arguments = _mcp.with_payload(fixed(msg), payload, schema)
             return link, _mcp.call_of(link, f"prompt:{name}", arguments)
 
         return CallHandler(ctx, self, prepare).receive

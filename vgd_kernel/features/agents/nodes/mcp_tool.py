@@ -8,7 +8,7 @@ from types import SimpleNamespace
 from typing import Any
 
 from vgd_kernel.features.agents.calls import Call, CallFailedError
-from vgd_kernel.features.agents.nodes import _arguments, _mcp
+from vgd_kernel.features.agents.nodes import _mcp
 from vgd_kernel.features.agents.nodes._calling import CALLING_FORM, COLOR, CallHandler, CallingNode
 from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.router import Link
@@ -51,14 +51,14 @@ class McpTool(CallingNode):
         form={
             "server": hint(),
             "tool": hint(widget="offered"),
-            **_arguments.arguments_form("tool"),
+            **_mcp.arguments_form("tool"),
             **CALLING_FORM,
         },
     )
 
     server: str = _mcp.server_field()
     tool: str = text_field(title="Tool", description="Leave empty to use msg.tool.")
-    arguments: dict[str, Any] = _arguments.arguments_field()
+    arguments: dict[str, Any] = _mcp.arguments_field()
     fields: dict[str, Any] = hidden_field({})
 
     async def choices(self, field: str, service: FindService) -> Iterable[str]:
@@ -67,22 +67,22 @@ class McpTool(CallingNode):
         if field == "tool":
             return [tool["name"] for tool in tools]
         schemas = [tool["inputSchema"] for tool in tools if tool["name"] == self.tool.strip()]
-        return [json.dumps(_arguments.form_schema(schema)) for schema in schemas]
+        return [json.dumps(_mcp.form_schema(schema)) for schema in schemas]
 
     def start(self, ctx: Context) -> Receive:
         """Offer the tool to agents, look for it whenever the list changes, return the handler."""
         server: _mcp.ServerTools = shared_by(ctx, self.server, "mcp server")
-        fixed, own = _arguments.fixed_arguments(ctx, self.arguments), self.tool.strip()
+        fixed, own = _mcp.fixed_arguments(ctx, self.arguments), self.tool.strip()
 
         async def prepare(msg: Message) -> tuple[Link, Call]:
             name, payload = own or str(msg.get("tool") or ""), msg.get("payload")
             listed = {} if isinstance(payload, dict) else await server.listed()
             schema = listed.get(name, {}).get("inputSchema", {})
-            arguments = _arguments.with_payload(fixed(msg), payload, schema)
+            arguments = _mcp.with_payload(fixed(msg), payload, schema)
             return server.link, _mcp.call_of(server.link, name, arguments)
 
         calling = CallHandler(ctx, self, prepare)
-        for_agents = _arguments.fixed_arguments(ctx, self.arguments, is_strict=True)
+        for_agents = _mcp.fixed_arguments(ctx, self.arguments, is_strict=True)
 
         async def tools() -> Sequence[Tool]:
             if (listed := (await server.listed()).get(own)) is None:

@@ -17,10 +17,9 @@ from itertools import chain
 from typing import Any, Protocol
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size
+from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size, is_for_caller
 from vgd_kernel.features.agents.offering.catalogue import Catalogue, Entry
 from vgd_kernel.features.agents.offering.gate import ANONYMOUS, RefusalError
-from vgd_kernel.features.agents.offering.needs import is_for_caller
 from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Context, Timer

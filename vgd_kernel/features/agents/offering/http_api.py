@@ -13,12 +13,11 @@ from starlette.responses import JSONResponse, Response, StreamingResponse
 from starlette.routing import Route
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.answers import Answer
+from vgd_kernel.features.agents.offering.answers import Answer, answer_from
 from vgd_kernel.features.agents.offering.calls import IncomingCall
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
 from vgd_kernel.features.agents.offering.context import BASE, CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
-from vgd_kernel.features.agents.offering.needs import answer_from
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import TRUNCATED

@@ -12,10 +12,9 @@ from functools import wraps
 from typing import Any
 
 from vgd_kernel.features.ai.nodes._chat_case import case_of
-from vgd_kernel.features.ai.nodes._chat_conversations import Conversations
+from vgd_kernel.features.ai.nodes._chat_conversations import DOCUMENT_BYTES, Conversations
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
-from vgd_kernel.features.ai.nodes._chat_uploads import DOCUMENT_BYTES
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.values.well_formed import well_formed

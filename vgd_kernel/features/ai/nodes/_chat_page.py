@@ -25,8 +25,11 @@ from vgd_kernel.features.ai.nodes._chat_backend import (
     WRITE_OPERATIONS,
     ChatBackend,
 )
-from vgd_kernel.features.ai.nodes._chat_conversations import Conversations, StoreError
-from vgd_kernel.features.ai.nodes._chat_uploads import DOCUMENT_BYTES
+from vgd_kernel.features.ai.nodes._chat_conversations import (
+    DOCUMENT_BYTES,
+    Conversations,
+    StoreError,
+)
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
 

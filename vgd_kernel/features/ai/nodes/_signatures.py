@@ -21,7 +21,8 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.function_node import ARGUMENTS, MESSAGE, FunctionNode
 from vgd_kernel.model.llm.schemas import Property, object_schema
-from vgd_kernel.model.llm.tools import CALL, ArgumentError, takes_arguments
+from vgd_kernel.model.llm.tool_functions import CALL, takes_arguments
+from vgd_kernel.model.llm.tools import ArgumentError
 from vgd_kernel.model.python.signatures import annotations_of, read_signature
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.security.confinement import Policy

@@ -21,11 +21,10 @@ from vgd_kernel.features.ai.chat_models import (
 )
 from vgd_kernel.features.ai.models.tool_usage import ToolFailedError, count_for_caller
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
-from vgd_kernel.features.ai.nodes._exchange import Exchange
+from vgd_kernel.features.ai.nodes._exchange import Exchange, ask_for_json
 from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_field
 from vgd_kernel.features.ai.nodes._results import MAX_RESULT_CHARS, ResultReader
-from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.ai.nodes._turns import as_text, renumbered, sources_of, system_turns
 from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_value, code_field
 from vgd_kernel.model.errors import CallError, FlowError, PeerError

@@ -8,8 +8,8 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
+from vgd_kernel.features.ai.nodes._exchange import ask_for_object
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
-from vgd_kernel.features.ai.nodes._structured import ask_for_object
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_field

@@ -12,8 +12,8 @@ from typing import Any
 from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import ModelClient, model_client
+from vgd_kernel.features.ai.nodes._exchange import ask_for_json
 from vgd_kernel.features.ai.nodes._model_nodes import is_whole
-from vgd_kernel.features.ai.nodes._structured import ask_for_json
 from vgd_kernel.features.documents.model import Document, citation, documents_of
 from vgd_kernel.features.documents.nodes._library import Library
 from vgd_kernel.features.documents.nodes._questions import part_of, retrieved_question

@@ -1,5 +1,7 @@
 """Implements `DocumentReader`: lists folders, detects file formats and calls their readers."""
 
+from __future__ import annotations
+
 import os
 import re
 import unicodedata

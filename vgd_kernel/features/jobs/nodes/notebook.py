@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.jobs.nodes._branches import branches_of, leading_to
+from vgd_kernel.features.jobs.nodes._joiner import branches_of, leading_to
 from vgd_kernel.features.jobs.nodes._steps import (
     PARAMETERS_FORM,
     Values,

@@ -26,7 +26,6 @@ from vgd_kernel.features.jobs.running.cache import (
     reuse_warning,
     with_files,
 )
-from vgd_kernel.features.jobs.running.due_time import NOT_FOR_TIMES, due_value
 from vgd_kernel.features.jobs.running.folder import (
     LOG,
     NOTEBOOK_VARIABLE,
@@ -42,8 +41,10 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     untagged,
 )
 from vgd_kernel.features.jobs.running.parameters import (
+    NOT_FOR_TIMES,
     NotebookError,
     TargetError,
+    due_value,
     in_types,
     type_warnings,
 )

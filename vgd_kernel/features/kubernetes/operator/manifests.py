@@ -1,26 +1,17 @@
-"""Builds the Kubernetes objects that a resource owns, from the chart's pod template. No I/O.
+"""Builds the Kubernetes objects that a resource owns, from the chart's pod template. No I/O."""
 
-A Secret holds each pod's certificate. The server is the authority, and renews the certificate of a
-running worker over its link. The Secret is what a container starts with, so it is renewed as well,
-after half of a lifetime.
-"""
+from __future__ import annotations
 
-import base64
 import copy
 import hashlib
 import json
 import re
-from collections.abc import Iterable, Mapping
-
-from cryptography import x509
-from cryptography.exceptions import InvalidSignature
+from collections.abc import Mapping
 
 from vgd_kernel.features.deployments.planner import REPLICA_LABEL, WORKER_LABEL
 from vgd_kernel.features.kubernetes.api import FLOW, KINDS, Json, manifest
 from vgd_kernel.features.kubernetes.operator.document import Needs, secret_variable
 from vgd_kernel.features.kubernetes.operator.spec import FlowSpec, ResourceError
-from vgd_kernel.services.security.certificates import half_life_s
-from vgd_kernel.services.security.identity import AUTHORITY, REVOKED
 
 FLOW_LABEL = "visualgriddev.io/flow"
 
@@ -222,43 +213,3 @@ def reference_to(resource: Json) -> Json:
     metadata = resource["metadata"]
     version = KINDS[FLOW][0]
     return {"apiVersion": version, "kind": FLOW, "name": metadata["name"], "uid": metadata["uid"]}
-
-
-def pods_to_renew(
-    pods: Iterable[str], data: Mapping[str, str], authority: Mapping[str, str], now_s: float
-) -> list[str]:
-    """Return the pods whose certificate is missing, past its half-life, revoked or foreign.
-
-    ``data`` is the Secret's data. ``authority`` has the server's ``authority`` and ``revoked`` as
-    PEM.
-    """
-    root = x509.load_pem_x509_certificate(authority["authority"].encode())
-    revoked = {each.serial_number for each in x509.load_pem_x509_crl(authority["revoked"].encode())}
-
-    def is_good(pod: str) -> bool:
-        try:
-            certificate = x509.load_pem_x509_certificate(base64.b64decode(data[f"{pod}.crt"]))
-            certificate.verify_directly_issued_by(root)
-        except (KeyError, ValueError, InvalidSignature):
-            return False
-        is_young = now_s < half_life_s(certificate)
-        return is_young and f"{pod}.key" in data and certificate.serial_number not in revoked
-
-    return [pod for pod in pods if not is_good(pod)]
-
-
-def renewed_identities(
-    data: Mapping[str, str],
-    authority: Mapping[str, str],
-    keys: Mapping[str, str],
-    certificates: Mapping[str, str],
-) -> dict[str, str]:
-    """Return the data of a Secret with new keys and certificates, which are PEM by pod."""
-    files = {
-        AUTHORITY: authority["authority"],
-        REVOKED: authority["revoked"],
-        **{f"{pod}.key": text for pod, text in keys.items()},
-        **{f"{pod}.crt": text for pod, text in certificates.items()},
-    }
-    encoded = {name: base64.b64encode(text.encode()).decode() for name, text in files.items()}
-    return {**data, **encoded}

@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import WORKER_LABEL, missing_modules
 from vgd_kernel.features.kubernetes.api import FLOW, Json, KubernetesApi, KubernetesError
-from vgd_kernel.features.kubernetes.operator import manifests, migration, scaling
+from vgd_kernel.features.kubernetes.operator import identities, manifests, migration, scaling
 from vgd_kernel.features.kubernetes.operator.document import Needs, deployment_request, needs_of
 from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
 from vgd_kernel.features.kubernetes.operator.platform import Platform
@@ -358,12 +358,11 @@ class Reconciler:
         authority = await self._platform.get("worker-certificates")
         data = (secret or {}).get("data", {})
         names = [manifests.pod_name(self._name, ordinal) for ordinal in range(pods)]
-        due = manifests.pods_to_renew(names, data, authority, time.time())
-        if keys := {pod: new_key() for pod in due}:
+        if keys := {pod: new_key() for pod in identities.due(names, data, authority, time.time())}:
             requests = {pod: to_pem(make_request(key)).decode() for pod, key in keys.items()}
             signed = await self._platform.post("worker-certificates", {"requests": requests})
             texts = {pod: key_to_pem(key).decode() for pod, key in keys.items()}
-            data = manifests.renewed_identities(data, authority, texts, signed["certificates"])
+            data = identities.renewed(data, authority, texts, signed["certificates"])
             logger.info("%s: %d new certificates", self._name, len(keys))
         await self._objects.apply(manifests.identities_secret(resource, data))
         secret = await self._objects.get("Secret", self._own_name)

@@ -27,7 +27,7 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.moments import MomentLibrary
+from vgd_kernel.model.js.libraries import MomentLibrary
 from vgd_kernel.model.python.code_analysis import quoted_paths
 from vgd_kernel.model.runtime.buffering import Release
 from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted
