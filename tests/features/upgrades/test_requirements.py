@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.upgrades.requirements import Metadata, find_needs
+from vgd_kernel.features.upgrades.upgrader import Metadata, find_needs
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.small_install.wheel import small_requirements
 

@@ -9,7 +9,7 @@ only when a database needs it.
 - `postgres_parameters`: lets PostgreSQL infer the types of parameters.
 - `statements`: splits SQL, binds placeholders and analyzes column usage.
 - `incoming`: the tables of a message. `results`: converts result rows for messages.
-- `duck_bulk`: bulk inserts for DuckDB. `times`: time zones and time comparison.
+- `times`: time zones and time comparison.
 - `functions`: the SQL functions ``embed``, ``similar`` and ``complete``, which call models.
 """
 

@@ -2,6 +2,8 @@
 
 A process's connections to one file share an instance, including its settings and functions. They
 must therefore all open it the same way, and each reaches its functions through temporary macros.
+
+An ``INSERT … VALUES`` for many rows becomes one ``INSERT … SELECT``.
 """
 
 from __future__ import annotations
@@ -12,16 +14,17 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
-from datetime import datetime
+from datetime import date, datetime, timedelta
+from datetime import time as time_of_day
+from decimal import Decimal
 from functools import lru_cache, wraps
-from itertools import count
+from itertools import accumulate, count
 from typing import Any
 
 import duckdb
 import numpy as np
 import pyarrow
 
-from vgd_kernel.features.sql.duck_bulk import SOURCE, as_select, as_table
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
@@ -32,7 +35,7 @@ from vgd_kernel.features.sql.model import (
     statement_refusal,
 )
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.sql.statements import Statement, inserted_names
+from vgd_kernel.features.sql.statements import Statement, inserted_names, tokens_of
 from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
@@ -64,6 +67,13 @@ _HAS_TABLE = """SELECT 1 FROM information_schema.tables WHERE lower(table_name) 
     AND table_schema IN ('main', current_schema())"""
 _numbers = count()
 Rows = Sequence[Sequence[Any]]
+
+
+SOURCE = "vgd_rows"
+
+_SCALARS = (int, float, str, bytes, date, time_of_day, timedelta, Decimal)
+_ROW_BY_ROW = frozenset({"select", "from", "default", "complete"})
+"""A subquery may read the rows before it, and a chat model must not be asked twice."""
 
 
 class DuckDriver:
@@ -360,3 +370,40 @@ class DuckDriver:
                 self._connection.remove_function(self._registered.pop())
         if hasattr(self, "_connection"):
             self._connection.close()
+
+
+def as_select(statement: Statement) -> str | None:
+    """Return the statement with `SOURCE` in place of its one row; None if it has another form."""
+    text = statement.with_marks(f" {SOURCE}.p{at} " for at in range(len(statement.keys)))
+    tokens = tokens_of(text, "duckdb")
+    words = [token.lower() for token in tokens]
+    if statement.verb != "insert" or words.count("values") != 1 or _ROW_BY_ROW & {*words}:
+        return None
+    at = words.index("values")
+    try:
+        start = words.index("(", at)
+        end = start + list(accumulate((w == "(") - (w == ")") for w in words[start:])).index(0)
+    except ValueError:
+        return None
+    head, row, tail = map("".join, (tokens[:at], tokens[start + 1 : end], tokens[end + 1 :]))
+    if SOURCE in tail or tail.lower().split()[:2] not in ([], ["on", "conflict"]):
+        return None
+    return f"{head} SELECT {row} FROM {SOURCE} {tail}"  # noqa: S608 - the node's own SQL
+
+
+def as_table(rows: Sequence[Sequence[Any]]) -> Any:
+    """Return rows as an Arrow table; None if that would convert a value."""
+    arrays = {}
+    for at, cells in enumerate(zip(*rows, strict=True)):
+        kinds = set(map(type, cells)) - {type(None)}
+        if len(kinds) > 1 or not all(issubclass(kind, _SCALARS) for kind in kinds):
+            return None
+        if any(issubclass(kind, (datetime, time_of_day)) for kind in kinds):
+            zoned = {cell.tzinfo is not None for cell in cells if cell is not None}
+            if True in zoned and (len(zoned) > 1 or time_of_day in kinds):
+                return None
+        try:
+            arrays[f"p{at}"] = pyarrow.array(cells)
+        except (pyarrow.ArrowException, OverflowError, TypeError):
+            return None
+    return pyarrow.table(arrays)

@@ -18,7 +18,7 @@ from typing import Any
 import sqlalchemy
 from sqlalchemy import exc
 
-from vgd_kernel.features.sql import mysql_tables, postgres_results
+from vgd_kernel.features.sql import mysql_tables
 from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
     WIDEN,
@@ -30,7 +30,7 @@ from vgd_kernel.features.sql.incoming import (
 )
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
-from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.results import Fetched, fits_float
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
 from vgd_kernel.model.errors import FlowError
@@ -97,6 +97,12 @@ _NAMED_COLUMNS = {
 _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), atttypid), NULL)
     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
     WHERE attrelid = to_regclass(%s) AND attnum > 0"""
+
+
+_CHAR, _NUMERIC = 1042, 1700  # type OIDs
+_INTERVALS, _JSON = (1186, 1187), (114, 199, 3802, 3807)  # with their arrays
+_QUOTED_JSON = re.compile(rb'\s*"\s*(-?\d[\d.eE+-]*\s*"|(true|false|null)\s*"|[\[{]|\\")')
+_LONG_FRACTION = re.compile(rb'(?<![\w."-])-?(?=[\d.]{17})\d+\.\d+(?![\w."])')
 
 
 class ServerDriver:
@@ -307,7 +313,7 @@ class ServerDriver:
                 fetched.rows = cursor.fetchmany(most)
                 names = [column.name for column in columns]
                 fetched.columns = self._names(names, statement, fetched.warnings, raw)
-                fetched.declared = [postgres_results.odd_type(raw, at) for at in range(len(names))]
+                fetched.declared = [odd_type(raw, at) for at in range(len(names))]
             return fetched
 
     def _names(
@@ -647,3 +653,21 @@ def _bound(value: Any, dialect: str) -> Any:
         dialect in ("mysql", "mssql", "sqlite") or any(isinstance(item, Mapping) for item in value)
     )
     return as_json(value) if is_json or isinstance(value, Mapping) else value
+
+
+def odd_type(result: Any, at: int) -> str:
+    """Return how psycopg alters a column's values, as `Fetched.declared` names it, or ""."""
+    oid = result.ftype(at)
+    cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
+    if oid == _NUMERIC and result.ftable(at):  # it is stored, so it is no quotient
+        return "DECIMAL"
+    if oid == _CHAR and any(cell.endswith(b" ") for cell in cells):
+        return "CHAR"
+    if oid in _INTERVALS and any(b"mon" in cell or b"year" in cell for cell in cells):
+        return "MONTHS"
+    for cell in cells if oid in _JSON else ():
+        if _QUOTED_JSON.match(cell):
+            return "JSON STRING"
+        if not all(fits_float(Decimal(x.decode())) for x in _LONG_FRACTION.findall(cell)):
+            return "JSON DECIMAL"
+    return ""

@@ -1,4 +1,4 @@
-"""Manages an offer's open calls: dispatch, timeouts, questions, persistence and completion.
+"""An offer's state, and its open calls: dispatch, timeouts, questions, persistence, completion.
 
 A call is a message whose ``_linkSource`` names the offer's node, so its answer finds the way back
 even when a question has carried the message over a restart. A call that must outlive the process
@@ -66,6 +66,14 @@ MAX_RECENT = 200
 
 QUIET_S = 1.0
 """Refusals are logged, and the status changes, at most this often; all are counted."""
+
+
+CARD = "/.well-known/agent-card.json"
+STRICT_CARD = f"/a2a{CARD}"
+"""The card without the fields of A2A 0.3, for 1.0 clients that fetch it without a version."""
+
+CALLER, BASE = "vgd.caller", "vgd.base"
+"""ASGI scope keys of an accepted request: its `CallerIdentity`, and the offer's base URL."""
 
 
 class Audit:
@@ -538,3 +546,14 @@ class Calls:
             if call.leave is not None:
                 call.leave()
         self._open.clear()
+
+
+@dataclass(frozen=True, slots=True)
+class Offering:
+    """The components of a running offer that each protocol server uses."""
+
+    ctx: Context
+    terms: OfferSettings
+    catalogue: Catalogue
+    calls: Calls
+    audit: Audit

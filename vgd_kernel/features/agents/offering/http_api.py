@@ -14,9 +14,8 @@ from starlette.routing import Route
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import Answer, answer_from
-from vgd_kernel.features.agents.offering.calls import IncomingCall
+from vgd_kernel.features.agents.offering.calls import BASE, CALLER, IncomingCall, Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
-from vgd_kernel.features.agents.offering.context import BASE, CALLER, Offering
 from vgd_kernel.features.agents.offering.gate import RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError

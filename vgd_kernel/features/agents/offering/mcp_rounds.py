@@ -24,9 +24,8 @@ from vgd_kernel.features.agents.offering.answers import (
     is_for_caller,
     needs_of,
 )
-from vgd_kernel.features.agents.offering.calls import IncomingCall
+from vgd_kernel.features.agents.offering.calls import CALLER, IncomingCall, Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry
-from vgd_kernel.features.agents.offering.context import CALLER, Offering
 from vgd_kernel.features.agents.offers import LOG, PROGRESS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question

@@ -24,8 +24,8 @@ from mcp.types.version import MODERN_PROTOCOL_VERSIONS
 from pydantic import ValidationError
 
 from vgd_kernel.features.agents.offering.answers import Answer, value_from
+from vgd_kernel.features.agents.offering.calls import Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
-from vgd_kernel.features.agents.offering.context import Offering
 from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
 from vgd_kernel.features.agents.offers import Material
 from vgd_kernel.model.errors import FlowError

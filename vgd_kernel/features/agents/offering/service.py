@@ -10,9 +10,16 @@ from importlib import import_module
 from typing import Any
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.calls import Audit, Calls
+from vgd_kernel.features.agents.offering.calls import (
+    BASE,
+    CALLER,
+    CARD,
+    STRICT_CARD,
+    Audit,
+    Calls,
+    Offering,
+)
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
-from vgd_kernel.features.agents.offering.context import BASE, CALLER, CARD, STRICT_CARD, Offering
 from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context

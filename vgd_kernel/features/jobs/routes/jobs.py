@@ -1,19 +1,22 @@
 """REST routes to list, create, check, change, pause, approve, sandbox and delete jobs."""
 
+from __future__ import annotations
+
 import asyncio
+import json
 from collections.abc import Sequence
 from dataclasses import asdict
 from typing import Any
 
 from pydantic import ConfigDict
-from vgd_server.access import allowed
+from vgd_server.access import allowed, has_permission
 from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.audit.differences import Facts
 from vgd_kernel.features.audit.extension import MAX_NAME_LENGTH, StoredWatch
 from vgd_kernel.features.jobs.model import JobPlan, trigger_text
+from vgd_kernel.features.jobs.notebook_secrets import PREFIX, revealed
 from vgd_kernel.features.jobs.preview import defaults
-from vgd_kernel.features.jobs.routes.answers import answer
 from vgd_kernel.features.jobs.sandboxes import JobSandboxes
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -209,3 +212,22 @@ ROUTES = [
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
 ]
+
+
+async def answer(handler: VGDHandler, data: str | dict[str, Any], status: int = 200) -> None:
+    """Finish a request with an object or its JSON text.
+
+    Those who may change jobs get a notebook's secret parameters.
+    """
+    text = data if isinstance(data, str) else json.dumps(data)
+    if PREFIX in text and await has_permission(handler, "jobs:change"):
+        store = (await handler.platform()).secrets
+
+        def reveal(row: dict[str, Any]) -> dict[str, Any]:
+            if isinstance(row.get("parameters"), dict):
+                row["parameters"] = revealed(store, row["parameters"])
+            return row
+
+        text = json.dumps(await asyncio.to_thread(json.loads, text, object_hook=reveal))
+    handler.set_status(status)
+    handler.finish(text)

@@ -6,7 +6,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
-from vgd_kernel.features.jobs.routes.answers import answer
+from vgd_kernel.features.jobs.routes.jobs import answer
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.telemetry.tracing import TraceContext

@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.child import ParentChannel, serve
-from vgd_kernel.features.jobs.running.due_time import due_source
 from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.kernel_exit import KernelEndedError
 from vgd_kernel.features.jobs.running.kernels import missing_kernel
@@ -21,7 +20,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.parameters import TargetError, due_source
 from vgd_kernel.features.jobs.running.results import notebook_results
 from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.security.redaction import conceal
