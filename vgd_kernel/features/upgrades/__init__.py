@@ -3,9 +3,9 @@
 On the server, `release` checks the wheel, the pure `progress` decides which devices are next, and
 `service` takes each through its steps. Every step can be repeated, so a restarted server continues.
 
-On a device, `upgrader` responds. It finds the packages that must change, and
-puts them in a virtual environment on top of the *base*, the installation that the
-worker's command starts. `worker_start_hook` passes every start on to the version that `versions`
+On a device, `upgrader` responds. It finds the packages that must change, and puts them in a virtual
+environment on top of the *base*, the installation that the worker's command starts.
+`worker_start_hook` passes every start on to the version that `versions`
 records. The first start of a version is a `trial`: it runs as a child of the old version, which
 decides.
 

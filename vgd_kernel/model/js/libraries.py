@@ -129,9 +129,9 @@ def yaml_reader(ctx: Context) -> Callable[[str], Any]:
 
     The function raises `ExpressionError` with the position of a syntax error.
 
-    It uses js-yaml 4, Node-RED's library, so that results and errors match.
-    That reads YAML 1.2 (``yes`` and ``on`` are strings, ``0o17`` is a number) with merge keys, dates
-    and binary. PyYAML reads 1.1 and is slower.
+    It uses js-yaml 4, Node-RED's library, so that results and errors match. That reads YAML 1.2
+    (``yes`` and ``on`` are strings, ``0o17`` is a number) with merge keys, dates and binary. PyYAML
+    reads 1.1 and is slower.
     """
     load = library(ctx, "yaml")
     return lambda text: _untagged(load(text), [])
