@@ -49,7 +49,8 @@ async def test_an_outbox_holds_a_pod_and_warns_a_user_until_it_is_empty(tmp_path
         assert changed["warnings"][-1].startswith("The replica count stays 2")
 
 
-async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
+@pytest.mark.parametrize(("count", "is_deploy"), [(24, False), (4, True)])
+async def test_scaling_down_waits_for_a_slow_receiver(tmp_path, count, is_deploy):
     """It takes longer than the time after which an outbox that does not shrink is given up."""
     flow = [
         TAB,
@@ -62,11 +63,14 @@ async def test_scaling_down_waits_for_a_slow_receiver(tmp_path):
         await service.put("f", flow, placement=Placement(replicas=2))
         await until(lambda: service.describe("f")["state"] == "running")
         (link,) = service.controller.links.values()
-        for number in range(24):
+        for number in range(count):
             await link.request("send", name="f#1", node="box", msg={"payload": number})
         await until((tmp_path / "log").exists)
-        assert "warnings" not in await service.scale("f", "main", 1)
-        assert (tmp_path / "log").read_text().split() == [str(n) for n in range(24)]
+        if is_deploy:
+            assert "warnings" not in await service.put("f", flow, placement=Placement(replicas=1))
+        else:
+            assert "warnings" not in await service.scale("f", "main", 1)
+        assert (tmp_path / "log").read_text().split() == [str(n) for n in range(count)]
 
 
 async def test_only_an_abandoned_message_is_a_dead_letter(tmp_path):

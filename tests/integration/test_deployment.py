@@ -116,6 +116,7 @@ async def test_a_killed_worker_is_noticed_at_once_and_what_it_has_counted_moves_
         assert all(number > counted for number in repeated), "what was written is there"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
         assert any(f"worker {before} was lost" in line for line in lines)
+        assert any("missing from the metrics" in line for line in lines)
         await until(lambda: len(service.workers()["workers"]) == 2)  # it is made whole again
 
 

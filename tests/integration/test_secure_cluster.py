@@ -41,7 +41,7 @@ async def test_a_machine_joins_hosts_a_flow_is_revoked_and_joins_again(
         await until(lambda: server.names() == ["local-1"])
         assert service.describe("plant")["state"] == "waiting"
         lines = [record.body["text"] for record in service.journal("plant").read("log")]
-        assert "worker edge-1 was lost: its certificate was revoked" in lines
+        assert any("worker edge-1 was lost: its certificate was revoked" in it for it in lines)
 
         # 3. with a new token it is believed again, and the flow goes on
         await join(tmp_path / "edge-again")

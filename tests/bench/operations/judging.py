@@ -139,7 +139,7 @@ def simulate(
         behavior=Behavior.begin(ends, past, is_in_place=not plan.splits),
     )
     course.step(Observation(0.0), goals)
-    while course.phase == "judging":
+    while course.phase == "judging" or (course.phase == "waiting" and not plan.splits):
         now_s, messages = course.judged_s, _poisson(rng, rate * step_s)
         if now_s % 20 == 0:
             change_luck()

@@ -507,6 +507,7 @@ class Deployments:
         warnings = [*(self._catalog.warnings(name) if name in self._catalog else ()), *more]
         for text in warnings:
             self.journal(name).note(text, level="warn")
+        warnings += deployment.get("warnings", ())
         return {**deployment, "warnings": warnings} if warnings else deployment
 
     async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
@@ -629,29 +630,12 @@ class Deployments:
         copies = await asyncio.to_thread(check_placement, last.flow, last.placement, counts)
         if copies > sum(part.placement.replicas for part in spec.parts):
             self.admit(name, copies, False)
-        item = self.controller.machine.items.get(name)
-        surplus = {
-            copy.id: self.controller.links[copy.address]
-            for copy in (item.planned if item else ())
-            if partition_of(copy.id) == partition
-            and copy.replica >= replicas
-            and copy.address in self.controller.links
-            and any(entry["type"] == "outbox" for entry in last.flow)
-        }
-        self.gateway.leaving.update(surplus)
-        try:
-            await _empty_outboxes(surplus, DELIVERY_LIMIT_S)
-            async with self.rollouts.changing(name):
-                self.rollouts.refuse_during(name)
-                await asyncio.to_thread(
-                    self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
-                )
-                await self._changed(name)
-        finally:
-            self.gateway.leaving.difference_update(surplus)
-        await asyncio.gather(*map(self.controller.settled, surplus))
-        warning = describe_outboxes(await _empty_outboxes(surplus, 0))["text"]
-        return self._with_warnings(name, self.describe(name), *filter(None, [warning]))
+        async with self.rollouts.changing(name):
+            self.rollouts.refuse_during(name)
+            await asyncio.to_thread(
+                self._store[DeploymentTable].set_replicas, name, counts, now=self._clock()
+            )
+            return self._with_warnings(name, await self._changed(name))
 
     async def drain(self, worker: str, *, on: bool) -> dict[str, Any]:
         """Drain a worker, for example before maintenance, or undo that; return it as JSON.
@@ -703,6 +687,34 @@ class Deployments:
             await self.gateway.refresh(name)
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
+        """Apply what is stored. Replicas that it removes first get time to empty their outboxes."""
+        surplus = await self._surplus(name)
+        self.gateway.leaving.update(surplus)
+        try:
+            await _empty_outboxes(surplus, DELIVERY_LIMIT_S)
+            await self._apply(name, kind)
+        finally:
+            self.gateway.leaving.difference_update(surplus)
+        for id in surplus:
+            await self.controller.settled(id)
+        if stranded := await _empty_outboxes(surplus, 0):
+            self.journal(name).note(text := describe_outboxes(stranded)["text"], level="warn")
+            return self.describe(name) | {"warnings": [text]}
+        return self.describe(name)
+
+    async def _surplus(self, name: str) -> dict[str, Link]:
+        """Return the links of the replicas with an outbox that the stored deployment lacks."""
+        item, links = self.controller.machine.items.get(name), self.controller.links
+        if item is None or name not in self._catalog or not self._catalog.get(name).has_outbox:
+            return {}
+        spec = await asyncio.to_thread(self._catalog.read, name)
+        counts = {part.name: part.placement.replicas for part in (spec.parts if spec else ())}
+        surplus = (it for it in item.planned if it.replica >= counts.get(partition_of(it.id), 0))
+        return {
+            it.id: link for it in surplus if (link := links.get(it.address)) and not link.is_busy
+        }
+
+    async def _apply(self, name: str, kind: DeployKind) -> None:
         spec = await self._catalog.refresh(name)
         await self._journals.open(name)
         await self.gateway.refresh(name)
@@ -715,7 +727,6 @@ class Deployments:
         handled = self.controller.post(want)
         await handled.wait()
         self.rollouts.notice(name)
-        return self.describe(name)
 
     # -- queries and messages ------------------------------------------------------------------
 

@@ -42,9 +42,7 @@ def counts(messages, reached, **more):
     return {"messages": messages, "received:out": reached, **more}
 
 
-@pytest.mark.parametrize("before", [50, 120])
-@pytest.mark.parametrize(("every", "is_lossy"), [(2, True), (20, False)])
-def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_lossy):
+def judge_in_place(before, slices):
     past, ends = [counts(10, 10)] * (before // 10), [End(name="out", old="out", new="out")]
     course = RolloutState(
         plan=RolloutPlan(strategy="judged"),
@@ -53,9 +51,32 @@ def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_l
         behavior=Behavior.begin(ends, past, is_in_place=True),
     )
     while course.ruling == "judging":
-        reached = int(course.judged_s % every > 0)
-        course.step(Observation(1, new=counts(1, reached)), [Goal()])
-    assert (course.ruling == "rolled back") == is_lossy
+        course.step(Observation(1, new=counts(*slices(course.judged_s))), [Goal()])
+    return course
+
+
+@pytest.mark.parametrize("before", [50, 120])
+@pytest.mark.parametrize(("every", "is_lossy"), [(2, True), (20, False)])
+def test_dropping_half_of_one_message_a_second_is_conclusive(before, every, is_lossy):
+    course = judge_in_place(before, lambda at_s: (1, int(at_s % every > 0)))
+    assert (course.ruling == "rolled back", course.judged_s <= 120) == (is_lossy, True)
+
+
+@pytest.mark.parametrize(
+    "slices",
+    [
+        pytest.param(lambda at_s: {5: (120, 0), 6: (0, 60)}.get(at_s, (4, 2)), id="a burst"),
+        pytest.param(lambda at_s: (int(at_s % 4 == 0), int(at_s % 8 == 0)), id="a trickle"),
+    ],
+)
+def test_a_revision_that_seems_to_drop_half_is_evaluated_until_that_is_proven(slices):
+    assert judge_in_place(120, slices).ruling == "rolled back"
+
+
+def test_nothing_passes_by_comparison_with_a_revision_that_had_no_messages():
+    course = judge_in_place(0, lambda at_s: (6, 3))
+    assert (course.ruling, course.judged_s) == ("too little traffic", 120)
+    assert course.reason == "messages that reach out: 50 %, with nothing to compare it with"
 
 
 def play(old, new, *, past=(), looks=40, end=None, **plan):

@@ -323,6 +323,8 @@ async def test_a_table_for_a_worker_without_pandas_does_not_take_its_batch_along
     await cluster.until_settled()
     assert [msg["payload"] for msg in cluster.got["b"]] == ["first", 1, large, large, 4]
     assert "No module named 'pandas'" in cluster.wires[crossing.to].faults()[0].cause
+    assert "went to the dead-letter queue" in cluster.wires[crossing.to].faults()[0].cause
+    assert cluster.runs[crossing.to].meter.read(())["dropped"] == 0
     (letter,) = json.loads(json.dumps(letters))
     assert not completed(letter)["is_whole"]
     monkeypatch.undo()  # the server has pandas

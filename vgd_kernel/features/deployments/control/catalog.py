@@ -144,6 +144,7 @@ class DeploymentSpec:
     sandbox: Mapping[str, Any] = field(default_factory=dict)
     tables: frozenset[str] = frozenset()
     warnings: tuple[str, ...] = ()
+    has_outbox: bool = False
 
 
 class Catalog:
@@ -172,7 +173,7 @@ class Catalog:
 
     async def refresh(self, name: str) -> DeploymentSpec:
         """Reload a deployment; raise `UnknownDeploymentError` if it is not in the store."""
-        spec = await asyncio.to_thread(self._read, name)
+        spec = await asyncio.to_thread(self.read, name)
         if spec is None:
             raise self._unknown(name)
         self._specs[name] = spec
@@ -180,7 +181,8 @@ class Catalog:
             self.on_split(name)
         return spec
 
-    def _read(self, name: str) -> DeploymentSpec | None:
+    def read(self, name: str) -> DeploymentSpec | None:
+        """Return a deployment as it is stored now, without `refresh`; it blocks."""
         row = self._store[DeploymentTable].get(name)
         revision = (
             None if row is None else self._store[DeploymentTable].revision(name, row.revision)
@@ -201,6 +203,7 @@ class Catalog:
         clients, sandbox = _mqtt_clients(spec, revision), self.describe_sandbox(revision)
         nodes = (entry for entry in revision.flow if has_type(entry, "table"))
         tables = frozenset(str(it.get("table", DEFAULT_TABLE)).strip().lower() for it in nodes)
+        spec = replace(spec, has_outbox=any(has_type(it, "outbox") for it in revision.flow))
         return replace(
             spec, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox, tables=tables
         )

@@ -646,6 +646,8 @@ class PlacementMachine:
                     f"worker {card.name} is unreachable ({event.why}) and may still be running "
                     "it; it starts elsewhere when its lease expires"
                 )
+            elif event.ended:
+                note = f"{note.rstrip('.')}. Its last seconds are missing from the metrics."
             effects.append(Show(item.name, item.about(copy, note)))
         effects += self._sync_device(card.name)
         return [*self._reminders(verdict), *effects, *self._place_waiting()]

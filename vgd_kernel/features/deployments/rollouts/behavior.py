@@ -187,6 +187,7 @@ class Behavior(BaseModel):
         threshold = math.log((len(self.shares) + 2 * len(self.latencies)) / ALPHA)
         now_s, before, self.proven_at_s = self.marks[-1][0], self.proven_at_s, {}
         checks = []
+        lacks_baseline = self.is_in_place and self.shares["errors"].before.messages < MIN_MESSAGES
         for aspect, results in aspects.items():
             lasts_s = 0.0 if is_over and self.is_in_place else LASTS_S[aspect]
             changed = []
@@ -195,7 +196,13 @@ class Behavior(BaseModel):
                     since_s = self.proven_at_s[result.key] = before.get(result.key, now_s)
                     changed += [result] * (now_s - since_s >= lasts_s)
             if results and self.marks[-1][2]:
-                checks.append(_check(aspect, results, changed, is_accepted=aspect in accepted))
+                check = _check(aspect, results, changed, is_accepted=aspect in accepted)
+                if lacks_baseline and not changed and aspect not in accepted:
+                    check.verdict, check.old = "too little traffic", None
+                    check.text = (
+                        check.text.partition(" vs. ")[0] + ", with nothing to compare it with"
+                    )
+                checks.append(check)
         return checks
 
     def _base(self, share: Share) -> Rate:
@@ -219,9 +226,6 @@ class Behavior(BaseModel):
                 before = share.before.messages
                 if always_fails(share.new.events, share.new.messages, before):
                     proof = math.inf
-                if before < MIN_MESSAGES:
-                    is_suspect = True
-                    text = f"{name}: {_percent(new)} of messages, with too few to compare"
             yield _Result(key, name, 100 * old, 100 * new, text, proof, is_suspect)
 
     def _of_end(self, end: End, is_keyed: bool, may_wait: bool) -> _Result:
@@ -280,7 +284,7 @@ class Behavior(BaseModel):
             own = score(more, fewer, factor, variance)
             if self.is_in_place and not is_more and 0.9 < base.mean < 1.05 and base.variance < 0.25:
                 bursts = max(1.0, new.variance / max(1 - new.mean, 0.1))
-                own = max(own, loss_score(base, fewer, factor) / bursts)
+                own = max(own, loss_score(base, (fewer[0] / bursts, fewer[1] / bursts), factor))
             is_enough = min(more[0], more[1], fewer[1]) >= MIN_MESSAGES
             return own if is_enough else min(own, SUSPECT), more[0] / more[1] - fewer[0] / fewer[1]
 

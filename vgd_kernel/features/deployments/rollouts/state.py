@@ -41,6 +41,9 @@ DRAIN_LIMIT_S = 600.0
 MORE_ERRORS = 10.0
 """A canary whose error rate is this many percentage points higher gets no larger share."""
 
+MAX_OVERTIME = 5
+"""A revision in place that seems to lose messages is evaluated up to this many times as long."""
+
 NO_KEY_AFTER = 100
 """A canary that got none of this many messages has no key, and needs a larger share to get one."""
 
@@ -239,12 +242,20 @@ class RolloutState(BaseModel):
             self._rule("passed", better)
         elif is_over and not open_checks and not is_test:
             self._rule("passed", self._texts("passed", "better"))
-        elif is_over and not self.sources:
+        elif is_over and not self.sources and not self._may_lose_messages(behavior):
             self._rule("too little traffic", open_checks)
         elif is_over and self.phase == "judging":
             self._enter("waiting")
         if self.stage + 1 < len(self.plan.shares) and self._has_earned_more(behavior):
             self.stage += self.progress * len(self.plan.shares) >= self.stage + 1
+
+    def _may_lose_messages(self, behavior: Sequence[Check]) -> bool:
+        """Return whether a third of the messages seem to miss an end, and there is time left."""
+        return self.judged_s < MAX_OVERTIME * self.plan.duration_s and any(
+            check.measure == "outputs" and (check.new or 0) < 2 / 3 * (check.old or 0)
+            for check in behavior
+            if check.verdict == "too little traffic"
+        )
 
     def _behavior_checks(self, look: Observation, *, is_keyed: bool, is_over: bool) -> list[Check]:
         if self.behavior is None or look.new is None:

@@ -175,7 +175,7 @@ class RunWires:
                     return
                 load.dropped += lost.count
                 last_s, _ = self._losses.get(id, (-LOSS_LOGGED_S, ""))
-                self._losses[id] = time.monotonic(), lost.reason
+                self._losses[id] = time.monotonic(), f"were lost: {lost.reason}"
                 if unlogged:
                     unlogged[0] = replace(lost, count=unlogged[0].count + lost.count)
                     return
@@ -242,8 +242,8 @@ class RunWires:
     def faults(self) -> list[Fault]:
         """Return a fault for each wire whose log takes no messages, or that has lost some."""
         causes = [
-            f'Messages on the wire "{id}" were lost: {reason}'
-            for id, (at_s, reason) in self._losses.items()
+            f'Messages on the wire "{id}" {fate}'
+            for id, (at_s, fate) in self._losses.items()
             if time.monotonic() - at_s < LOSS_SHOWN_S
         ]
         causes += [
@@ -319,8 +319,10 @@ class RunWires:
         self._receivers[id] = _End(receiver, load, forget)
 
     def _give_up(self, id: str, msg: Message, reason: str) -> None:
-        self._losses[id] = time.monotonic(), reason
-        self._receivers[id].load.dropped += 1
+        is_lost = not isinstance(msg, Incomplete)  # which still has the bytes of its values
+        fate = "were lost" if is_lost else "went to the dead-letter queue"
+        self._losses[id] = time.monotonic(), f"{fate}: {reason}"
+        self._receivers[id].load.dropped += is_lost
         self._run.custody.give_up(self._ends[id].targets[0], msg, reason)
 
     def _is_complete(self, id: str, msg: Message) -> bool:
