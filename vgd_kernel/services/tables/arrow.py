@@ -131,7 +131,8 @@ def _stream(arrays: list[Any], names: list[str]) -> list[Any]:
     """Return the parts of an IPC stream: bytes, and the buffers of the arrays where they are."""
     import pyarrow
 
-    batch = pyarrow.RecordBatch.from_arrays(arrays, names)
+    whole = [x.combine_chunks() if isinstance(x, pyarrow.ChunkedArray) else x for x in arrays]
+    batch = pyarrow.RecordBatch.from_arrays(whole, names)
     parts = _Parts()
     with (
         pyarrow.PythonFile(parts, mode="w") as file,

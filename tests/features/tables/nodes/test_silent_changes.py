@@ -3,6 +3,8 @@
 import datetime
 import json
 import math
+import sqlite3
+from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
 
@@ -12,6 +14,7 @@ from pyarrow import parquet
 from typed_tables import COLUMNS, comparable
 
 from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -22,6 +25,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
 )
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import installed
+from vgd_kernel.services.heavy.pickling import pack, unpack
 
 pytestmark = pytest.mark.integration
 
@@ -73,6 +77,36 @@ def test_rounded_digits_get_a_warning():
     assert '"a" was rounded' in warning
 
 
+@pytest.mark.parametrize(("other", "warnings"), [("A", 1), ("C", 0)])
+def test_trimming_is_logged_and_warns_of_merged_keys(other, warnings):
+    reading = read(f'k,n\n{other},1\n"A ",2\n', types={"k": "text"})
+    assert (len(reading.warnings), '"k" was trimmed' in reading.notes[0]) == (warnings, True)
+
+
+@pytest.mark.parametrize("cells", [[True, 1, "1"], [True, 1, 2.5], [2**53 + 1, 0.5]])
+def test_mixed_json_cells_stay_as_they_are_with_the_types_of_the_source(cells):
+    reading = read(json.dumps([{"c": cell} for cell in cells]), suffix="json", keeps_types=True)
+    assert repr(reading.frame["c"].tolist()) == repr(cells)
+
+
+@pytest.mark.parametrize("row", ["1.10, x'00'", "2, NULL", "NULL, NULL"])
+def test_the_types_of_a_sqlite_table_do_not_depend_on_its_rows(row):
+    with closing(sqlite3.connect("in.db")) as database:
+        database.executescript(
+            f"CREATE TABLE t (p DECIMAL(10,2), b BLOB); INSERT INTO t VALUES ({row})"
+        )
+    assert to_arrow(read_table("in.db", Options()).frame).schema.types == [
+        pa.float64(),
+        pa.binary(),
+    ]
+
+
+@pytest.mark.parametrize("chunks", [[], [["a"], ["b"]]])
+def test_a_column_of_any_number_of_chunks_reaches_another_process(chunks):
+    frame = from_arrow(pa.table({"k": pa.chunked_array(chunks, pa.string())}))
+    assert unpack(pack(frame)).equals(frame)
+
+
 def test_a_null_object_adds_no_column():
     rows = '{"id": 1, "o": {"a": 1}, "z": null}\n{"id": 2, "o": null}'
     assert list(read(rows, suffix="jsonl").frame) == ["id", "z", "o.a"]
@@ -99,6 +133,13 @@ def test_a_daily_file_with_other_types_gets_a_warning():
     (warning,) = stored({"kg": [1.5], "n": [1]}, "day-02.parquet")
     assert '"kg" is double, but int64 in day-01.parquet' in warning
     assert not stored({"kg": [2.5], "n": [1]}, "day-03.parquet")
+
+
+def test_a_narrow_partition_column_gets_a_warning():
+    table = from_arrow(pa.table({"k": pa.array([1], pa.int16()), "v": [1]}))
+    style = Style(partition_by=("k",))
+    (warning,) = write_partitions([table], "parts", style, LocalPublishing(), Options())
+    assert warning.endswith("read back as int16.")
 
 
 def test_nested_cells_are_json_and_times_keep_nanoseconds():
@@ -136,6 +177,7 @@ MS = datetime.timedelta(milliseconds=1)
     [
         ("sqrt(x)", pa.array([127], pa.int8()), [math.sqrt(127)]),
         ("exp(x)", pa.array([100], pa.int16()), [math.exp(100)]),
+        ("running_sum(x)", [1, math.inf, None, 2], [1, math.inf, None, math.inf]),
         ("x % 7", LONG, [4, 3, 4, None]),
         ("rank(x)", LONG, [1, 2, 3, None]),
         ("x / 2", SECONDS, [500 * MS, 1000 * MS]),

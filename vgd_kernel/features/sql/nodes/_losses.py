@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from datetime import date
+from decimal import Decimal
 from itertools import islice
 from numbers import Number
 from typing import Any
@@ -186,13 +186,20 @@ def _effect(cell: str, type: str, database: Database) -> str:
         return "stores 1:30:00 as 13000. Use TIME_TO_SEC() for seconds"
     if re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
-    if type.startswith("DOUBLE"):
-        if re.fullmatch(r"-?\d{16,99}", cell) and float(cell) != int(cell):
-            return "rounds integers of this size. Store them as BIGINT or TEXT"
-    elif (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:
-        with contextlib.suppress(ValueError):
-            number = float(cell)
-            stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")
-            if abs(stored - number) > 1e-15 * abs(number):
-                return "may round its values. Round them first, or change the column's type"
+    if not _NUMBER.fullmatch(cell):
+        return ""
+    number, exact = float(cell), Decimal(cell)
+    is_long = exact not in (number, Decimal(repr(number)))  # so it was no float
+    if type.startswith("DOUBLE") and cell.lstrip("-").isdigit() and number != exact:
+        return "rounds integers of this size. Store them as BIGINT or TEXT"
+    is_integer = exact == exact.to_integral() and abs(number) < 2**63
+    if is_long and (type.startswith("DOUBLE") or (database.dialect == "sqlite" and not is_integer)):
+        return "rounds numbers to about 15 digits. Store them as TEXT"
+    if (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:
+        stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")
+        has_more = (
+            is_long and scale and len(cell.partition(".")[2].rstrip("0")) > int(scale[1] or 0)
+        )
+        if has_more or abs(stored - number) > min(1e-15 * abs(number), 1e-3):
+            return "may round its values. Round them first, or change the column's type"
     return ""

@@ -23,7 +23,9 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
     SAME_NUMBER,
+    SAME_TEXT,
     TRIM,
+    change_note,
     type_column,
 )
 from vgd_kernel.features.tables.nodes._formats.dates import UTC
@@ -73,6 +75,7 @@ class _Layout:
         cells: The pattern of a filled cell, by column.
         conversions: Trim text, and parse the dates, which are scanned as text.
         gaps: The columns in which an empty cell was found.
+        padded: Likewise for spaces around text.
         has_escapes: In quoted cells, a backslash escapes a quote or a backslash.
     """
 
@@ -84,11 +87,14 @@ class _Layout:
     conversions: list[pl.Expr] = field(default_factory=list)
     has_dates: bool = False
     gaps: set[str] = field(default_factory=set)
+    padded: set[str] = field(default_factory=set)
     has_escapes: bool = False
 
     def row(self, usual: Mapping[str, str] | None = None) -> str:
-        """Return the pattern of any row, or of one with usual cells and only the known gaps."""
-        cells = self.cells | {name: f'{x}|"(?:{x})"' for name, x in (usual or {}).items()}
+        """Return the pattern of any row, or of one with usual cells, known gaps and padding."""
+        tight = () if usual is None else self.cells.keys() - self.padded
+        cells = self.cells | {name: self.cells[name].replace(" *", "") for name in tight}
+        cells |= {name: f'{x}|"(?:{x})"' for name, x in (usual or {}).items()}
         parts = (
             f'(?:{cell}|""|)' if usual is None or name in self.gaps else f"(?:{cell})"
             for name, cell in cells.items()
@@ -151,7 +157,9 @@ def _scan_file(
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
     reading = read_file(excerpt, options)
-    reading.warnings = [text for text in reading.warnings if SAME_NUMBER not in text]  # see below
+    # these depend on all rows; see below
+    reading.warnings = [x for x in reading.warnings if SAME_NUMBER not in x and SAME_TEXT not in x]
+    reading.notes = [text for text in reading.notes if "was trimmed" not in text]
     layout = _layout(reading)
     *header, body = ends.split(b"\n", layout.header_lines)
     if any(_has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row()}\z") for line in header):
@@ -173,6 +181,9 @@ def _scan_file(
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
     _check_texts(file, checks.doubtful(index[-1][0]), layout, index, options, work)
+    if padded := [name for name in layout.cells if name in layout.padded]:
+        reading.notes.append(change_note("trimmed", padded))
+        reading.warnings += [f"Column {quoted(x)} {SAME_TEXT}." for x in padded if checks.merges(x)]
     reading.warnings += checks.warnings()
     reading.styles = checks.styles()
     nullable = {"int64": "Int64", "bool": "boolean"}
@@ -329,6 +340,7 @@ def _check_rows(
                 raise NotScannedError(f"row {number:,} has an irregular cell or number of cells")
             checks.learn(table := layout.texts(block).collect())
             layout.gaps |= {column.name for column in table if column.has_nulls()}
+            layout.padded |= {x.name for x in table if (x != x.str.strip_chars(" ")).any()}
             cells = table.lazy()
         expected_rows = _MARGIN * lines.stop * size / (offset + len(block))
         checks.add(cells, lines, expected_rows)

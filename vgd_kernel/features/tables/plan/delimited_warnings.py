@@ -136,12 +136,27 @@ class CellChecks:
         distinct = pl.concat(each[name].unique(maintain_order=True) for each in cells)
         return _cells(distinct.unique(maintain_order=True))
 
+    def merges(self, name: str) -> bool:
+        """Return whether trimming makes cells equal, by the hashes of all blocks if need be."""
+        cells, pairs = pl.selectors.by_name(name).as_expr().drop_nulls(), []
+        for number, block in enumerate(self._blocks(), 1):
+            hashes = block.select(raw=cells.hash(), key=cells.str.strip_chars(" ").hash())
+            pairs.append(hashes.collect().unique())
+            if number.bit_count() == 1 and _has_equal_keys(pairs):
+                return True
+        return _has_equal_keys(pairs)
+
     def warnings(self) -> list[str]:
         """Return the reader's warnings."""
         columns = [Column(x, self.spellings(x)) for x in self._floats if x in self._mixed]
         own, decimal = Reading(guesses={"format": "csv"}), self._decimal
         type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
         return own.warnings + [self._subtotals[x] for x in self._labels if x in self._subtotals][:1]
+
+
+def _has_equal_keys(pairs: list[pl.DataFrame]) -> bool:
+    hashes = pl.concat(pairs)
+    return hashes["key"].n_unique() < hashes["raw"].n_unique()
 
 
 def _cells(column: pl.Series) -> pa.ChunkedArray:

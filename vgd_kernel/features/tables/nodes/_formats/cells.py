@@ -30,7 +30,7 @@ class Column:
         texts: The strings; None if there are none.
         values: Numbers, dates or booleans; None if there are none.
         is_text: False if the source declares another type for its strings, such as DATE.
-        objects: The original cells, if they are lists or bytes or must be preserved as text.
+        objects: The original cells, if they are nested, mixed, or must be preserved as text.
     """
 
     name: str
@@ -74,7 +74,7 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
     kinds = Counter[str]()
     for each in counts.keys() & _KINDS.keys():
         kinds[_KINDS[each]] += counts[each]
-    column = Column(name, objects=cells if is_exact else None)
+    column = Column(name, objects=cells if is_exact or len(kinds) > 1 else None)
     own: set[type] = set()
     if kinds:
         own = {each for each, kind in _KINDS.items() if kind == kinds.most_common(1)[0][0]}

@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import starmap
 from typing import Any
 
 import numpy as np
@@ -63,6 +64,7 @@ UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
 
 SAME_NUMBER = "which became the same number"
 
+SAME_TEXT = f"had cells that differed only in outer spaces. To keep them, turn on {KEEP_TYPES}"
 _COMMA = (
     'was read with a decimal comma, so "10,20" is 10.2. Set "Decimal separator" to confirm this, '
     "or the column type to text"
@@ -138,26 +140,23 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 ) or set()
             if not reading.styles.get(column.name):
                 typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
-            if is_declared and (change := _change(column, typed[column.name])):
-                changed.setdefault(change, []).append(column.name)
-                if column.values is None and typed[column.name].rule.kind != "text":
+            if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
+                changed.setdefault(f"read as {kind}s", []).append(column.name)
+                if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
+        if (rule := typed[column.name].rule).kind == "text" and TRIM in rule.steps:
+            changed.setdefault("trimmed", []).append(column.name)
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
                 f"Column {quoted(column.name)} was read as numbers, but these may be Excel serial "
                 "dates. Set its type to date or number."
             )
-        rule = typed[column.name].rule
         may_be_list = rule.decimal == reading.guesses.get("separator") and rule.kind == "number"
         if may_be_list and is_guessed and not (options.decimal or rule.thousands or rule.unit):
             rule.caveat = rule.caveat or _COMMA
         _report(column.name, typed[column.name], reading)
-    reading.notes += [
-        f"The text in {listed(names, _LOGGED_COLUMNS)} was {change}. To keep it as it is, turn on "
-        f"{KEEP_TYPES}."
-        for change, names in changed.items()
-    ]
+    reading.notes += starmap(change_note, changed.items())
     _report_misfits(typed, cells, options, reading)
     for key, values in (
         ("decimal", {each.rule.decimal for each in typed.values()}),
@@ -168,11 +167,10 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
-def _change(column: Column, typed: TypedColumn) -> str:
-    """Return what was done to the strings of a column; empty if nothing."""
-    if typed.rule.kind == "text":
-        return "trimmed" if typed.rule.steps else ""
-    return "" if typed.rule.kind == "native" else f"read as {typed.rule.kind}s"
+def change_note(change: str, names: list[str]) -> str:
+    """Return the log line about what was done to the strings of some columns."""
+    advice = f"To keep it as it is, turn on {KEEP_TYPES}."
+    return f"The text in {listed(names, _LOGGED_COLUMNS)} was {change}. {advice}"
 
 
 def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declared: bool) -> str:
@@ -373,6 +371,14 @@ def _verbatim(column: Column, options: Options) -> TypedColumn | None:
     """Return a column that has declared text, with each cell as it is."""
     if column.texts is None or not column.is_text:
         return None
+    kinds = {*map(type, column.objects or ())} - {type(None)}
+    if (
+        len(kinds) > 1
+        and column.texts.null_count < len(column.texts)
+        and not options.types.get(column.name)
+    ):
+        cells = [None if cell == "" else cell for cell in column.objects or ()]
+        return TypedColumn(cells, Rule("native", is_mixed=True))
     if column.values is None:
         is_escaped = options.format == "csv"
         texts = pc.replace_substring_regex(column.texts, *UNGUARD) if is_escaped else column.texts
@@ -518,8 +524,11 @@ def _as_text(column: Column) -> TypedColumn:
         return TypedColumn(pa.array(exact, TEXT), rule)
     texts = _all_texts(column)
     if any(not pc.utf8_trim_whitespace(chunk).equals(chunk) for chunk in texts.chunks):
-        texts = pc.utf8_trim_whitespace(texts)
+        padded, texts = texts, pc.utf8_trim_whitespace(texts)
         texts = pc.if_else(pc.equal(texts, ""), None, texts)
+        changed = pc.unique(texts.filter(pc.not_equal(texts, padded)))
+        if len(pc.unique(padded.filter(pc.is_in(texts, changed)))) > len(changed):
+            rule.caveat = SAME_TEXT
         rule.steps.append(TRIM)
     if holds(texts, b"'") and count(matches(texts, UNGUARD[0])):
         texts = pc.replace_substring_regex(texts, *UNGUARD)

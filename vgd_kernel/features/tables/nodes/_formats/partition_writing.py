@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import itertools
+import re
 import tempfile
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
@@ -132,6 +133,12 @@ def _partitions(
         ):
             text = "Partition by columns with simple values, and leave at least one for the files."
             raise TableError(text, field="partitionBy")
+        narrow = (
+            key
+            for key in keys
+            if re.fullmatch(r"(?i)(u?int|float)(8|16|32)", frame[key].dtype.name)
+        )
+        kinds |= {key: frame[key].dtype.name.lower() for key in narrow if key in kinds}
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
@@ -141,8 +148,8 @@ def _partitions(
                 texts[key].add(cell)
             yield Path(*map(folder_name, keys, cells)), rows.drop(columns=list(keys))
     warnings += [
-        f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}. "
-        'Set its type in "read table".'
+        f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
+        + ' Set its type in "read table".' * kind.isalpha()
         for key, kind in kinds.items()
         if kind_of(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
     ]

@@ -46,8 +46,8 @@ from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
 _DECLARED = {
-    "INTERVAL": pa.duration("us"), "INT": pa.int64(),
-    **dict.fromkeys(("REAL", "FLOA", "DOUB"), pa.float64()),
+    "INTERVAL": pa.duration("us"), "INT": pa.int64(), "BOOL": pa.int64(), "BLOB": pa.binary(),
+    **dict.fromkeys(("REAL", "FLOA", "DOUB", "DECIMAL", "NUMERIC"), pa.float64()),
     **dict.fromkeys(("DATE", "TIMESTAMP"), pa.timestamp("us")),
 }  # fmt: skip
 """The type of a SQLite column without values, by a part of its declared type."""
@@ -252,10 +252,9 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
     for column in columns:
         stored = declared.get(column.name, "").upper()
         kind = next((kind for word, kind in _DECLARED.items() if word in stored), None)
-        column.is_text = kind is None
-        if options.keeps_types and re.match(r"(DECIMAL|NUMERIC) *\(\d+, *[1-9]", stored):
-            kind = pa.float64()  # SQLite stores 5.00 as an integer
-            with suppress(pa.ArrowInvalid):
+        column.is_text = kind is None or stored.startswith(("BLOB", "BOOL", "DECIMAL", "NUMERIC"))
+        if re.match(r"(DECIMAL|NUMERIC) *\(\d+, *[1-9]", stored):
+            with suppress(pa.ArrowInvalid):  # SQLite stores 5.00 as an integer
                 column.values = column.values and column.values.cast(kind)
         if kind and column.texts is not None and column.texts.null_count == len(rows):
             column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])

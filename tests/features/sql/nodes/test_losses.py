@@ -1,4 +1,6 @@
-"""A stored column of times gets a warning for each thing that it loses."""
+"""A stored column gets a warning for each thing that it loses."""
+
+from decimal import Decimal
 
 import pandas as pd
 import pytest
@@ -6,6 +8,7 @@ import pytest
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
 
+LONG = Decimal("12345678901234567.89")
 FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
 
 
@@ -16,6 +19,12 @@ FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
         ("duckdb", "TIMESTAMP_S", FINE.tz_localize(None), ["drops fractions"]),
         ("duckdb", "TIMESTAMPTZ_NS", FINE.tz_convert("UTC"), []),
         ("duckdb", "INTERVAL", pd.Timedelta(1), ["drops nanoseconds"]),
+        ("duckdb", "DECIMAL(20,1)", LONG, ["may round"]),
+        ("duckdb", "DECIMAL(20,2)", LONG, []),
+        ("duckdb", "DECIMAL(20,1)", 0.1 + 0.2, []),
+        ("duckdb", "DOUBLE", LONG, ["15 digits"]),
+        ("sqlite", "DECIMAL(20,2)", LONG, ["15 digits"]),
+        ("sqlite", "INTEGER", 2**60 + 1, []),
         ("sqlite", "TIMESTAMP", FINE, ["is read back without nanoseconds"]),
     ],
 )
