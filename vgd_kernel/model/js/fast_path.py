@@ -83,6 +83,7 @@ class _Use(NamedTuple):
         stored: The keys that they set.
         filled: The keys that they may set to an object.
         typed: The kinds of `_TYPED` that they send or store. A copy loses their identity.
+        uncloned: The objects that several of their messages may have in common.
     """
 
     links: frozenset[tuple[str, str]] = frozenset()
@@ -91,6 +92,7 @@ class _Use(NamedTuple):
     stored: Objects = SCALAR
     filled: Objects = SCALAR
     typed: frozenset[str] = frozenset()
+    uncloned: Objects = SCALAR
 
 
 def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
@@ -113,7 +115,8 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
             elif entry.get("language") != "typescript":  # which Node-RED lacks
                 result.setdefault(str(entry["id"]), use)
     for members in groups.values():
-        total = _Use(*(SCALAR.union(*each) for each in zip(*(u for _, u in members), strict=True)))
+        columns = zip(*(use for _, use in members), strict=True)
+        total = _Use._make(SCALAR.union(*column) for column in columns)
         shared = _shared_places(total)
         functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
         for entry, _ in members if functions else ():
@@ -124,7 +127,8 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         ]
         interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
         for id, use in functions:
-            if (use.typed and total.changed) or (shared and (id in users or not users)):
+            is_copied = (use.typed or use.uncloned) and total.changed
+            if is_copied or (shared and (id in users or not users)):
                 result.setdefault(id, _SHARED)
             elif use.typed and interprets:
                 result.setdefault(id, _INTERPRETED)
@@ -275,7 +279,8 @@ def _use_of_code(source: str) -> _Use | Difference:
         return Difference(cause, "other nodes get a copy, or only its data")
     held = code.reachable(code.timed | code.awaited)
     is_stored = held & in_contexts or any(name.startswith(KEY) for name in held)
-    if is_stored or code.reachable(code.timed) & code.reachable(code.returned):
+    is_changed = code.reachable(code.uncloned) & (code.changed | held)
+    if is_stored or is_changed or code.reachable(code.timed) & code.reachable(code.returned):
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED
@@ -292,4 +297,5 @@ def _use_of_code(source: str) -> _Use | Difference:
         stored=stored,
         filled=frozenset(key for key in stored if code.contents[key] - {key}),
         typed=_TYPED & kinds,
+        uncloned=code.uncloned,
     )

@@ -117,6 +117,7 @@ class Effects:
         rewritten: Those among them that may be buffers: it changes them by index or method.
         inspected: The objects that it looks into.
         sent: The messages that it sends or returns, and the arrays around them.
+        uncloned: The objects in the messages that it sends without a clone.
         timed: The callbacks of its timers.
         awaited: The objects that it may hold during an ``await``.
 
@@ -133,7 +134,7 @@ class Effects:
         self.contents: dict[str, Objects] = defaultdict(frozenset)
         self._variables: dict[str, Objects] = defaultdict(frozenset, msg=frozenset({MESSAGE}))
         self.changed = self.rewritten = self.inspected = self.sent = self.timed = SCALAR
-        self.awaited = SCALAR
+        self.awaited = self.uncloned = SCALAR
         self._declared, self._functions = {"msg"}, [""]
         self._used: dict[str, None] = {}
         self._is_growing = True
@@ -505,8 +506,10 @@ class Effects:
         elif name == "node.send":
             is_new, message = self._peek() == "{", self._assignment()
             self.sent |= message
-            if self._take(",") and (not is_new or self.members(message)):
-                raise UnprovenError("node.send(msg, false)")
+            if self._take(","):
+                self.uncloned |= self.members(message)
+                if not is_new:
+                    raise UnprovenError("node.send(msg, false)")
         is_foreign = any(" " not in each for each in owner)
         if not kind:
             raise UnprovenError(f"{name}()")
