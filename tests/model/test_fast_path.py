@@ -68,6 +68,8 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         ["msg.payload.methodOfTomorrow()"],
         ["msg.payload = GlobalOfTomorrow"],
         ["msg.payload = 1n"],
+        ["msg.payload = Math.sin(26 / 3)"],
+        ["const o = {}; flow.set('a', o); flow.set('b', o)"],
         ["const o = {}; node.send({o}, false); o.n = 1"],
         ["const o = {}; node.send({o}, false); node.send({o}, false)", "msg.o.n = 1"],
         ["flow.get('current').n++; return {payload: flow.get('all')[0].n * 1}"],

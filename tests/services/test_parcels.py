@@ -10,6 +10,7 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.parcels import APART_BYTES, Packer, Unpacker, join
@@ -187,3 +188,10 @@ def test_text_columns_of_pandas_3_are_read_by_older_versions_too():
     parts, stream = to_arrow(pd.DataFrame({"k": ["a", None]}))
     parts[3] = [{"str": 0}]
     assert from_arrow(parts, stream)["k"].fillna("empty").tolist() == ["a", "empty"]
+
+
+def test_a_javascript_map_keeps_its_entries():
+    seen = ObjectValue("map")
+    seen.held = [["kitchen", [DAY]]]
+    (arrived,) = travel(seen)
+    assert (arrived.kind, arrived.held) == ("map", seen.held)

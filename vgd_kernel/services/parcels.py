@@ -13,9 +13,15 @@ from operator import itemgetter
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.services.contexts.encoding import escape_surrogates, extend, restore
+from vgd_kernel.services.contexts.encoding import (
+    escape_surrogates,
+    extend,
+    extend_javascript,
+    restore,
+)
 
 Parcel = tuple[Any, ...]
 """The packed message, then bytes or buffers."""
@@ -141,6 +147,8 @@ class Packer:
                 self._is_in_table = was_in_table
         if kind.__module__ == "numpy" and kind.__name__ == "ndarray":
             return self._array(value)
+        if kind is ObjectValue and value.kind != "instance":
+            return extend_javascript(value, self._nested)
         return extend(value, self._nested)
 
     def _table(self, value: Any) -> Any:

@@ -11,6 +11,7 @@ from waiting import until
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
+from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
@@ -203,6 +204,7 @@ async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette,
         "hidden": "Object.defineProperty({}, 'a', {value: 1})",
         "tagged": "Object.assign(new Set(), {a: 1})",
         "regexp": "Object.assign(/a/g, {lastIndex: 1})",
+        "subclass": "new (class Cache extends Map {})()",
         "twice": "[bytes, bytes]",
         "dates": "Array(2).fill(new Date())",
         "views": "[bytes, bytes.subarray(1)]",
@@ -427,3 +429,26 @@ async def test_inject_sends_the_object_of_the_context(make_palette):
     async with make_palette().run([inject | {"wires": [["f"]]}, FUNCTION | counts]) as flow:
         await flow.run.idle(30)
         assert [(await flow.ask("i"))[0]["payload"] for _ in range(2)] == [1, 2]
+
+
+@pytest.mark.asyncio
+async def test_a_change_node_behind_a_file_node_changes_the_original(make_palette, tmp_path):
+    file = {"type": "file", "filename": str(tmp_path / "out"), "wires": [["c"]]}
+    rule = {"t": "set", "p": "payload.n", "pt": "msg", "to": "5", "tot": "num"}
+    entries = [
+        FUNCTION | {"func": COUNTS, "wires": [["file"]]},
+        file | {"id": "file"},
+        {"id": "c", "type": "change", "rules": [rule], "wires": [["out"]]},
+    ]
+    async with make_palette().run(entries) as flow:
+        islands = find_islands(flow.run._world.plan, Guarantees(has_folder=True), lambda e: "Why.")
+    assert ("file" in islands.hosted, "c" in islands.hosted) == (False, True)
+
+
+@pytest.mark.asyncio
+async def test_a_short_array_with_gaps_sorts_as_in_nodejs(make_palette):
+    code = """const sorted = all => all.sort((a, b) => a - b).join();
+      return {payload: [msg.payload.slice(), [...msg.payload], [3, 2, 5, 1, 4]].map(sorted)}"""
+    async with make_palette(node="no-such-node").run([FUNCTION | {"func": code}]) as flow:
+        (msg,) = await flow.ask("f", [21, "off", 19, 23, "off", 18])
+    assert msg["payload"] == ["21,off,19,23,off,18"] * 2 + ["1,2,3,4,5"]

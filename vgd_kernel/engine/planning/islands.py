@@ -292,7 +292,8 @@ def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) 
             for id in port:
                 senders[id].add(node.id)
     others = plan.nodes.keys() - moved - guests.keys()
-    python = {id for id in others if plan.nodes[id].type not in _COMMON | HOLDING}
+    pass_objects_on = _COMMON | HOLDING | FILE_TYPES | {"http request", "switch"}
+    python = {id for id in others if plan.nodes[id].type not in pass_objects_on}
     waiting = list(python)
     while waiting:
         for id in {id for port in plan.nodes[waiting.pop()].wires for id in port} - python:

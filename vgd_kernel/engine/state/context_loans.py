@@ -111,13 +111,21 @@ class Loans:
         if self._contexts.stores[name].on_set is not None:  # something saves the store
             self._contexts.warn(
                 f"A restart restores only the data of {key!r} in the context of "
-                f"{self._contexts.describe(scope)}. Getters, hidden properties, freezing, a null "
-                "prototype and links between buffers are lost. Set it in On Start if that matters."
+                f"{self._contexts.describe(scope)}. Getters, hidden properties, freezing, "
+                "prototypes and links between dates or buffers are lost. Set it in On Start if "
+                "that matters."
             )
 
     def _share(self, *records: Any) -> None:
         """Store the values that have objects in common as one, which preserves that."""
+        known = {key for *_, key, _ in self._contexts.states.get(RUN, {}).get("sharing", ())}
         self._contexts.states[RUN] = {"sharing": list(records)} if records else {}
+        keys = {key for _, name, _, key, _ in records if self._contexts.stores[name].backend}
+        if keys - known:
+            self._contexts.warn(
+                f"The context values {', '.join(sorted(keys))} share an object, but their store "
+                "saves each by itself. Only a deployment or a state file restores that link."
+            )
 
     def _open(self, name: str, scope: ScopeId) -> list[str] | None:
         if _is_shared(self._contexts.stores[name]):

@@ -284,6 +284,8 @@ def _use_of_code(source: str) -> _Use | Difference:
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED
+    if any(" " in name for a, b in combinations(places.values(), 2) for name in a & b):
+        return _SHARED  # an object that it makes and stores twice outlasts this code
     messages = code.sent
     for _ in range(2):  # the arrays of outputs, and of an output's messages
         messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))

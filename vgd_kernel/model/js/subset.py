@@ -39,7 +39,7 @@ _GLOBAL = re.compile(
     r"|(?:set|clear)(?:Timeout|Interval)"
 )
 _GLOBAL_SCALAR = re.compile(
-    r"(?:Math|Number)\.\w+|node\.(?:id|name|outputCount)|Boolean|Number|String|parse(?:Int|Float)"
+    r"Math\.(?!sin|cos)\w+|Number\.\w+|node\.(?:id|name|outputCount)|Boolean|Number|String|parse(?:Int|Float)"
 )
 _CLASSES = re.compile(r"Date|Map|Set|RegExp|Array|(?:Range|Type)?Error|\w+\d(?:Clamped)?Array")
 _SLEEP = re.compile(r"new Promise \( (?:\( )?(\w+) (?:\) )?=> setTimeout \( \1 ,")
@@ -47,7 +47,8 @@ _REQUEST_DATA = frozenset({"body", "cookies", "headers", "method", "params", "qu
 _NO_DATA = frozenset({"__proto__", "buffer", "byteOffset", "constructor", "prototype", "stack"})
 
 _CALLS = {
-    "scalar": r"(?:Math|Number)\.\w+|Boolean|Number|String(?:\.fromC\w+)?|is(?:NaN|Finite)"
+    "scalar": r"Math\.(?!sin|cos)\w+|Number\.\w+|Boolean|Number"
+    r"|String(?:\.fromC\w+)?|is(?:NaN|Finite)"
     r"|parse(?:Int|Float)|(?:de|en)codeURI(?:Component)?|Date\.(?:now|parse|UTC)|JSON\.stringify"
     r"|Array\.isArray|Object\.hasOwn|Buffer\.(?:isBuffer|byteLength)|util\.inspect|console\.log"
     r"|node\.(?:log|warn|debug|trace|status|done)|clear(?:Timeout|Interval)"
@@ -59,7 +60,7 @@ _CALLS = {
     "search": r"\.(?:includes|indexOf|lastIndexOf|has)",
     "new": r"JSON\.parse|Object\.keys|env\.get|(?:context|flow|global)\.keys|\.split",
     "copy": r"Object\.(?:values|entries|fromEntries)|Array\.(?:from|of)|RED\.util\.cloneMessage"
-    r"|\.(?:map|flatMap|flat|filter|concat|toSorted|toReversed)",
+    r"|\.(?:map|flatMap|flat|filter|concat|toReversed)",
     "element": r"\.(?:at|find|findLast|reduce|reduceRight|slice)",
     "change": r"Object\.assign|\.(?:push|pop|shift|unshift|splice|sort|reverse|fill)",
     "local": r"\.(?:get|set|add|delete|keys|values|entries|set(?:UTC)?(?:FullYear|Month|Date|Hours"

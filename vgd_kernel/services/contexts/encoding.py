@@ -48,7 +48,7 @@ def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
 
 def encode_typed(value: Any) -> bytes:
     """Like `encode`, but a JavaScript value keeps its type, or else is rejected."""
-    return encode(value, _extend_javascript)
+    return encode(value, extend_javascript)
 
 
 def encode_context(value: Any) -> bytes:
@@ -90,7 +90,8 @@ def _part(value: Any, key: Any) -> Any:
     return value.held if key is None else value[key]
 
 
-def _extend_javascript(value: Any) -> Any:
+def extend_javascript(value: Any, nested: Callable[[Any], bytes] = encode_typed) -> Any:
+    """Like `extend`, but a JavaScript value keeps its type."""
     import msgpack
 
     parts: list[Any]
@@ -107,8 +108,8 @@ def _extend_javascript(value: Any) -> Any:
     elif isinstance(value, BigInt):
         parts = ["bigint", int(value)]
     else:
-        return extend(value, encode_typed)
-    return msgpack.ExtType(_JAVASCRIPT, encode_typed(parts))
+        return extend(value, nested)
+    return msgpack.ExtType(_JAVASCRIPT, nested(parts))
 
 
 def _javascript(data: bytes, decode: Decode) -> Any:
@@ -234,7 +235,7 @@ def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
 
 def _encode_surrogates(value: Any, default: Callable[[Any], Any] | None) -> bytes:
     try:
-        return encode(escape_surrogates(value, _TYPED * (default is _extend_javascript)), default)
+        return encode(escape_surrogates(value, _TYPED * (default is extend_javascript)), default)
     except RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
 

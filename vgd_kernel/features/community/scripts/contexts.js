@@ -83,6 +83,8 @@ function isRestorable(object, views) {
   }
   if (types.isDate(object) && views.size === views.set(object).size) return false;
   if (types.isRegExp(object)) return !object.lastIndex && !Object.keys(object).length;
+  const isCollection = types.isMap(object) || types.isSet(object);
+  if (isCollection && !['Map', 'Set'].includes(object.constructor.name)) return false;
   const keepsKeys = !(types.isDate(object) || types.isSet(object));
   const isData = key => {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key);

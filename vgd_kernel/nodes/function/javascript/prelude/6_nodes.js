@@ -1,6 +1,37 @@
 // Defines function nodes in the engine, and dispatches the host's requests. Node-RED gives each
 // function node separate globals. Nodes that cannot observe this share a realm.
 
+// This V8 does not look for a sorted run in a short array. Node.js's does, which changes the order
+// if comparisons give NaN.
+function sortAsInNodeJs() {
+  const own = Array.prototype.sort;
+  Array.prototype.sort = function sort(compare) {
+    const isShort = Array.isArray(this) && this.length > 3 && this.length < 8;
+    if (!isShort || typeof compare !== 'function' || this.includes(undefined))
+      return own.call(this, compare);
+    const isFalling = compare(this[1], this[0]) < 0;
+    let end = 2;
+    while (end < this.length && compare(this[end], this[end - 1]) < 0 === isFalling) end++;
+    const sorted = isFalling ? this.slice(0, end).reverse() : this.slice(0, end);
+    for (const item of this.slice(end)) {
+      let [low, high] = [0, sorted.length];
+      while (low < high) {
+        const middle = (low + high) >> 1;
+        if (compare(item, sorted[middle]) < 0) high = middle;
+        else low = middle + 1;
+      }
+      sorted.splice(low, 0, item);
+    }
+    return Object.assign(this, sorted);
+  };
+}
+if (!realms && !sidecar) sortAsInNodeJs();
+function createRealm() {
+  const evaluate = __host.realm();
+  if (!sidecar) evaluate(`(${sortAsInNodeJs})()`);
+  return evaluate;
+}
+
 // Node-RED gives each function node globals of its own. Where nobody can see that, they share some.
 let sharedRealm = null;
 function load(self, source, isApart) {
@@ -11,7 +42,7 @@ function load(self, source, isApart) {
     self.scope = realm?.global;
     return value;
   }
-  const evaluate = isApart ? __host.realm() : (sharedRealm ??= __host.realm());
+  const evaluate = isApart ? createRealm() : (sharedRealm ??= createRealm());
   self.scope = evaluate('this');
   return evaluate(source);
 }
