@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import os
 import shutil
 import struct
 from pathlib import Path
 
 _PACKAGES = (
-    "aiohttp", "dask", "distributed", "httptools", "jsonschema", "pandas", "psutil", "referencing",
-    "regex", "selectolax", "tornado", "zmq",
+    "aiohttp", "cryptography", "dask", "distributed", "fsspec", "httptools", "installer",
+    "jsonschema", "pandas", "pip", "psutil", "referencing", "regex", "selectolax", "toolz",
+    "tornado", "zict", "zmq",
 )  # fmt: skip
 """The packages that are known to work without their tests and C sources."""
+
+_SOURCES = (".c", ".h", ".pxd", ".pxi", ".pyi", ".pyx")
 
 _ELF64_LITTLE_ENDIAN = b"\x7fELF\x02\x01"
 _HEADER = struct.Struct("<32xQQ6xHHHH2x")
@@ -18,13 +22,14 @@ _SEGMENT = struct.Struct("<8xQ16xQ")
 
 
 def remove_tests_and_sources(site: Path) -> None:
-    """Delete test suites and C sources from a ``site-packages`` folder."""
+    """Delete test suites and sources from ``site-packages``, and launchers except on Windows."""
+    suffixes = _SOURCES if os.name == "nt" else (*_SOURCES, ".exe")
     for package in (site / name for name in _PACKAGES):
         for pattern in ("test/", "tests/", "*/tests/", "*/*/tests/"):
             for folder in list(package.glob(pattern)):
                 shutil.rmtree(folder)
         for file in list(package.rglob("*")):
-            if file.suffix in (".c", ".pyx", ".pxi"):
+            if file.suffix in suffixes:
                 file.unlink()
 
 
