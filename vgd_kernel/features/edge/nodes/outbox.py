@@ -485,7 +485,8 @@ class OutboxForwarder:
         self._problem = problem
         if self._queue is not None:
             is_late = self._ctx.time() - self._oldest_s >= STALLED_S
-            self._queue.problem = (problem or "the receiver is slow") if is_late else ""
+            cause = problem or "the receiver is slow or unreachable"
+            self._queue.problem = cause if is_late else ""
         count, dropped = self._writer.count - len(self._finished), self._writer.dropped
         if (count, dropped, problem) == self._shown:
             return
