@@ -100,6 +100,10 @@ _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), 
 
 
 _CHAR, _NUMERIC = 1042, 1700  # type OIDs
+_PLAIN_TYPES = {
+    16: "BOOLEAN", 20: "BIGINT", 21: "BIGINT", 23: "BIGINT", 25: "TEXT", 700: "DOUBLE",
+    701: "DOUBLE", 1043: "TEXT", 1082: "DATE", 1114: "TIMESTAMP",
+}  # fmt: skip
 _INTERVALS, _JSON = (1186, 1187), (114, 199, 3802, 3807)  # with their arrays
 _QUOTED_JSON = re.compile(rb'\s*"\s*(-?\d[\d.eE+-]*\s*"|(true|false|null)\s*"|[\[{]|\\")')
 _LONG_FRACTION = re.compile(rb'(?<![\w."-])-?(?=[\d.]{17})\d+\.\d+(?![\w."])')
@@ -656,7 +660,7 @@ def _bound(value: Any, dialect: str) -> Any:
 
 
 def odd_type(result: Any, at: int) -> str:
-    """Return how psycopg alters a column's values, as `Fetched.declared` names it, or ""."""
+    """Return a column's `Fetched.declared`: how psycopg alters its values, or a plain type."""
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
     if oid == _NUMERIC and result.ftable(at):  # it is stored, so it is no quotient
@@ -670,4 +674,4 @@ def odd_type(result: Any, at: int) -> str:
             return "JSON STRING"
         if not all(fits_float(Decimal(x.decode())) for x in _LONG_FRACTION.findall(cell)):
             return "JSON DECIMAL"
-    return ""
+    return _PLAIN_TYPES.get(oid, "")

@@ -136,6 +136,7 @@ class Fetched:
             shaped = _arrow(columns, self._columns_of(rows, database)) if is_list else rows
         else:
             cells = self._columns_of(rows, database)
+            cells[: len(self.declared)] = map(_typed_if_empty, cells, self.declared)
             shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
@@ -251,6 +252,10 @@ _QUOTIENT_SCALE = 12
 """PostgreSQL gives averages and quotients this many decimal places, or more."""
 
 _NATIVE_TYPES = frozenset({int, float, str, bytes, bool, date, datetime, time, timedelta, Decimal})
+_EMPTY = {
+    r"\w*INT(EGER)?$": "int64", "DOUBLE|REAL": "double", "TEXT|(VAR)?CHAR": "large_string",
+    "BOOLEAN$": "bool", "DATE$": "date32", "TIMESTAMP$": "timestamp[us]",
+}  # fmt: skip
 _PARSERS: dict[str, Callable[[Any], Any]] = {
     "DATE": date.fromisoformat,
     "TIME": time.fromisoformat,
@@ -277,6 +282,15 @@ def restored(cells: list[Any], declared: str) -> list[Any]:
         return [None if cell is None else parse(cell) for cell in cells] if parse else cells
     except (ValueError, TypeError, LookupError, ArithmeticError):
         return cells
+
+
+def _typed_if_empty(cells: Any, declared: str) -> Any:
+    """Return a column without values in its declared type, as on the days when it has some."""
+    import pyarrow
+
+    kind = next((kind for start, kind in _EMPTY.items() if re.match(start, declared.upper())), "")
+    is_empty = kind and isinstance(cells, list) and all(cell is None for cell in cells)
+    return pyarrow.nulls(len(cells), kind) if is_empty else cells
 
 
 def frame_of(

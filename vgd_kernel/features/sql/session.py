@@ -51,6 +51,10 @@ _DELETES_AGAIN = (
 )
 _CUT_NAME = 'Column "{name}" is named "{short}" on PostgreSQL, which keeps 63 bytes. Shorten it.'
 _NO_ZONE = 'Column "{}" keeps its clock time, but this server has no time zones. Convert it to UTC.'
+_SEVERAL_ZONES = (
+    "Columns {} have different time zones, which SQL does not keep, so a time may fall on another "
+    'day. Give them one zone with "dates and text".'
+)
 _PADDED = 'Column "{}" has trailing spaces, which this server ignores when it compares. Trim them.'
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
@@ -368,6 +372,10 @@ class Session:
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
         uneven = (name for table in message.tables if table.name in loaded for name in table.uneven)
         fetched.warnings.update(map(SHARED_KEYS.format, uneven))
+        if fetched.columns and len(zones - {*_UTC}) + bool(zones & {*_UTC}) > 1:
+            types = (pair for table in message.tables for pair in table.columns.items())
+            names = ", ".join(f'"{name}"' for name, type in types if type == "TIMESTAMPTZ")
+            fetched.warnings.add(_SEVERAL_ZONES.format(names))
         for name in loaded:
             self._driver.unload(name)
         return self._with_warnings(fetched, message)

@@ -454,12 +454,18 @@ def inserted_names(
         types, rest = tables.get(unquoted(words[at + 1]), {}), words[at + 2 :]
         for name, source in re.findall(r'("[^"]+"|\w+) = (\$ \d+)(?! [^\w,])', " ".join(rest)):
             yield source.replace(" ", ""), types.get(unquoted(name), "")
-        if words[at] == "update":
+        rest = list(takewhile(";".__ne__, rest)) or ["set"]
+        for item in _items(rest[rest.index("set") + 1 :]) if "set" in rest else ():
+            if item[1:2] == ["="] and {*item[3:4]} <= {"where", "when", "on", "returning"}:
+                yield _source(item[2:3]), types.get(unquoted(item[0]), "")
+        if is_merge := words[at - 1] == "merge":
+            rest = rest[rest.index("insert") + 1 :] if "insert" in rest else ["set"]
+        if rest[:2] == ["by", "name"] or (
+            is_merge and rest[:1] not in (["("], ["values"], ["set"])
+        ):
+            yield from ((name, types.get(name, "")) for name in incoming)
             continue
-        if rest[0] == "set":
-            for item in (item for item in _items(rest[1:]) if item[1:2] == ["="]):
-                source = unquoted("".join(item[2:]).removeprefix(":"))
-                yield source, types.get(unquoted(item[0]), "")
+        if words[at] == "update" or rest[0] == "set":
             continue
         targets = list(types)
         if rest[0] == "(":
@@ -467,6 +473,7 @@ def inserted_names(
             rest = rest[2 * len(targets) + 1 :]
         if "where" in rest and "from" not in rest[: rest.index("where")]:
             rest = rest[: rest.index("where")]
+        rest = ["select", "*"] if rest[:1] in (["from"], ["table"]) else rest
         items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
         sources = [_source(item) for item in items]
         if {*sources} <= {"?"}:

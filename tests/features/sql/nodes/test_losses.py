@@ -4,6 +4,7 @@ from decimal import Decimal
 
 import pandas as pd
 import pytest
+from sql_nodes import Desk, call
 
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
@@ -33,3 +34,39 @@ def test_no_loss_hides_another(engine, type, cell, effects):
     warnings = losses(Arguments(table, table), "", database, {"t": {"at": type}})
     for warning, effect in zip(warnings, effects, strict=True):
         assert effect in warning
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "INSERT INTO t BY NAME SELECT * FROM payload",
+        "INSERT INTO t FROM payload",
+        "MERGE INTO t USING payload p ON t.id = p.id WHEN NOT MATCHED THEN INSERT",
+        "MERGE INTO t USING payload p USING (id) WHEN NOT MATCHED THEN INSERT VALUES (p.id, p.v)",
+        "MERGE INTO t USING payload p ON t.id = p.id WHEN MATCHED THEN UPDATE SET v = p.v",
+        "UPDATE t SET v = :v WHERE id = :id",
+        "UPDATE t SET v = p.v FROM payload p",
+    ],
+)
+def test_every_way_to_store_a_column_is_checked(sql):
+    table = pd.DataFrame({"id": [1], "v": [pd.Timestamp("2024-01-01 10:30")]})
+    types = {"t": {"id": "INTEGER", "v": "DATE"}}
+    (warning,) = {*losses(Arguments(table, table), sql, Database(engine="duckdb"), types)}
+    assert '"v" is stored as DATE, which drops the time of day' in warning
+
+
+@pytest.mark.integration
+def test_columns_in_different_zones_get_a_warning(stack):
+    live = Desk(stack, engine="duckdb").start("SELECT * FROM payload", output="dataframe")
+    call(live, payload=pd.DataFrame({"at": [FINE], "loaded": [FINE.tz_convert("UTC")]}))
+    assert any('"at", "loaded" have different time zones' in line.text for line in live.logs())
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "server"])
+@pytest.mark.parametrize("rows", [0, 1])
+def test_columns_without_values_have_their_declared_types(stack, url, engine, rows):
+    desk = Desk(stack, engine=engine, **{"credentials": {"url": url}} if engine == "server" else {})
+    sql = f"INSERT INTO @ VALUES (1, NULL); SELECT * FROM @ LIMIT {rows}"
+    table = desk.rows(sql, output="dataframe")
+    assert table.dtypes.tolist() == pd.DataFrame({"id": [1], "name": ["a"]}).dtypes.tolist()

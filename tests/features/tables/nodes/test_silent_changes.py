@@ -135,6 +135,12 @@ def test_a_daily_file_with_other_types_gets_a_warning():
     assert not stored({"kg": [2.5], "n": [1]}, "day-03.parquet")
 
 
+def test_a_column_without_values_or_a_type_gets_a_warning_in_parquet():
+    frame = read("a,b,c\n1,,2\n").frame
+    (warning,) = write(frame, "out.parquet", Style(), LocalPublishing(), Options())
+    assert '"b" got Parquet\'s type null' in warning
+
+
 def test_a_narrow_partition_column_gets_a_warning():
     table = from_arrow(pa.table({"k": pa.array([1], pa.int16()), "v": [1]}))
     style = Style(partition_by=("k",))
@@ -198,7 +204,9 @@ def test_doubtful_results_get_a_warning():
     assert "ordered as text" in applied("sort rows", {"l": [[9], [10]]}, by=[{"column": "l"}])[1][0]
 
 
-@pytest.mark.parametrize(("function", "name"), [("mean", "born"), ("first", "size")])
+@pytest.mark.parametrize(
+    ("function", "name"), [("mean", "born"), ("std", "single"), ("first", "size")]
+)
 def test_an_aggregate_of_empty_cells_has_the_usual_type(function, name):
     kind, values = COLUMNS[name]
     summaries = [{"function": function, "column": "x"}]

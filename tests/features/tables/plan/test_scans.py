@@ -267,3 +267,10 @@ def test_decimals_and_days_are_scanned_unless_a_cell_is_rounded(tmp_path):
     types = {"price": "decimal(5,2)", "day": "day"}
     for cell in ("", "-3", "999.9", "1.005"):
         assert is_scanned(with_cell(tmp_path, "price", cell), types=types) == (cell != "1.005")
+
+
+@pytest.mark.parametrize("zone", ["+05:30", "+00:20"])
+def test_an_offset_that_polars_lacks_is_left_to_the_reader(tmp_path, zone):
+    times = pa.array([0, 1], pa.timestamp("ms", zone))
+    parquet.write_table(pa.table({"t": times}), tmp_path / "t.parquet")
+    assert not is_scanned(tmp_path)

@@ -38,7 +38,7 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
-from vgd_kernel.features.sql.nodes._inputs import INSERTS, InputTables, stored_types, typed_payload
+from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.results import RETURNED_AS
 from vgd_kernel.features.sql.statements import parse_script
@@ -449,7 +449,11 @@ def handler(node: Sql, ctx: Context) -> Receive:
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types, schema = False, set[str](), dict[str, Any](), 0
-    inserts = node.if_exists == "append" if node.table else INSERTS.search(node.query)
+    inserts = (
+        node.if_exists == "append"
+        if node.table
+        else re.search(r"(?i)insert|into|update", node.query)
+    )
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))

@@ -119,7 +119,8 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
         if function == "correlation" and table.kind(name) == "duration":
             return f"{code}.dt.total_seconds()"
         is_boolean = function == "quantile" and table.kind(name) == "boolean"
-        return code + '.astype("float64")' * is_boolean
+        is_short = table.frame is not None and table.frame[name].dtype == "float32"
+        return code + '.astype("float64")' * (is_boolean or (is_short and function == "std"))
     if function in ("min", "max"):
         return comparable(table, name, field)
     if function in ("first", "last") and is_category(table, name):

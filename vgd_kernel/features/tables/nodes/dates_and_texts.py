@@ -66,7 +66,7 @@ class DatesAndTexts(TableStep):
     - **Dates**: parse dates from text, extract a part such as the year or weekday, round down to
       the start of a week or month (for grouping), add months, format as text, or convert the zone
     - **Text**: change the case, trim, count characters, replace text, split and keep one part,
-      split into one row per part or list element, extract with a regex, or pad with zeros
+      split into one row per trimmed part or list element, extract with a regex, or pad with zeros
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.

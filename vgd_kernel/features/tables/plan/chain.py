@@ -14,6 +14,7 @@ from typing import Any, TypeVar, cast
 from weakref import WeakSet
 
 import pandas as pd
+import polars as pl
 
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._handover import convert_payload
@@ -98,6 +99,9 @@ async def _in_thread(
             return compute(work)
         except MemoryError:
             raise OutOfMemoryError("the table does not fit") from None
+        except pl.exceptions.PanicException as error:  # no Exception, so the node would not fail
+            advice = "Set VGD_TABLE_LAZY_ROWS=0 to run in memory."
+            raise FlowError(f"The query engine crashed ({error}). {advice}") from None
         finally:
             _query_lock.release()
 

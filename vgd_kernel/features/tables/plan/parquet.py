@@ -99,6 +99,8 @@ def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]
     for field in schema:
         if pa.types.is_nested(field.type):
             raise NotScannedError(f"Column {quoted(field.name)} is nested.")
+        if (getattr(field.type, "tz", None) or "").endswith((":30", ":45")):  # polars panics
+            raise NotScannedError(f"Column {quoted(field.name)} has a UTC offset with minutes.")
     fields = (field for field in schema if field.name != _UNNAMED_INDEX)
     return [(field.name, str(field.type).removeprefix("large_")) for field in fields]
 

@@ -27,6 +27,10 @@ from vgd_kernel.features.tables.plan.table import SourceTable
 from vgd_kernel.features.tables.plan.work import Work, scratch_folder
 from vgd_kernel.features.tables.preview import FieldError
 
+_UNREADABLE = (
+    FieldError, OSError, ValueError, pa.ArrowException, pl.exceptions.PolarsError,
+    pl.exceptions.PanicException,
+)  # fmt: skip
 _recent: deque[tuple[object, Scan]] = deque(maxlen=8)
 """The last scans, so that running a flow again does not check unchanged files again."""
 
@@ -56,7 +60,7 @@ def plan_source(
         raise
     except ChangedError:
         raise NotScannedError("A file is still being written.") from None
-    except (FieldError, OSError, ValueError, pa.ArrowException, pl.exceptions.PolarsError):
+    except _UNREADABLE:
         raise NotScannedError("The query engine cannot read it.") from None
     return SourceTable(query, work.settings, name=name, options=options, files=files, scan=scan)
 

@@ -138,6 +138,10 @@ def write(
         )
     _refuse_mixed(frame, style, shown)
     lost += unsupported(frame, style.format)
+    if style.format == "parquet" and not style.appends:
+        frames = frame.loc[:, frame.dtypes == "object"].items()
+        if names := [str(name) for name, column in frames if not column.count()]:
+            lost.append(f"Without values or a type, {listed(names)} got Parquet's type null.")
     try:
         with ExitStack() as locks:
             if is_update:
@@ -211,7 +215,7 @@ def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
             old, new = (parquet.read_schema(path) for path in (before, target))
             return [
                 f"Column {quoted(a.name)} is {b.type}, but {a.type} in {before.name}, so other "
-                'programs may misread the files together. Set its type in "read table".'
+                'programs may misread the files together. Give it a fixed type, as in "read table".'
                 for a, b in (zip(old, new, strict=True) if old.names == new.names else ())
                 if str(a.type).replace("large_", "") != str(b.type).replace("large_", "")
             ]
