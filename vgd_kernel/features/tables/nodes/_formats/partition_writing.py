@@ -74,9 +74,8 @@ def write_partitions(
                 options.guard.check_path(target, write=True)
                 target.parent.mkdir(parents=True, exist_ok=True)
                 targets[target] = Path(drafts, f".{len(targets)}{suffix}")
-                warnings += write(rows, str(targets[target]), own, publishing, options)
-                if model:
-                    warnings += _conform(targets[target], model)
+                written = write(rows, str(targets[target]), own, publishing, options)
+                warnings += _conform(targets[target], model) if model else written
             for target, draft in targets.items():
                 replace_file(draft, target)
         for stale in () if style.appends else old - targets.keys():
