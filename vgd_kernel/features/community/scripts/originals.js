@@ -1,6 +1,7 @@
 // Remembers the objects of a message that passes through Python, as at a delay node of a deployment.
 // Python works on copies. Where one comes back unchanged, the message gets the object itself again.
 'use strict';
+const { types } = require('node:util');
 const { digestOf } = require('./contexts');
 
 /** Many messages never come back, so the oldest are forgotten. */
@@ -9,6 +10,8 @@ const ENTRY_BYTES = 1024;
 
 const away = new Map(); // by message ID, which clones and the parts of a sequence share
 let bytes = 0;
+
+const isSharedByClones = value => Buffer.isBuffer(value) || types.isNativeError(value);
 
 const objectsOf = msg =>
   Object.entries(msg).filter(
@@ -42,7 +45,7 @@ function find(msg, receiver) {
     const isClone = !entry.receivers.includes(receiver);
     digests ??= new Map(objectsOf(msg).map(([key, value]) => [key, digestOf(value).digest]));
     const parts = entry.parts
-      .filter(p => !isClone || Buffer.isBuffer(p.value)) // a clone shares a buffer's memory
+      .filter(p => !isClone || isSharedByClones(p.value))
       .filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
     if (!best || parts.length > best.parts.length) best = { entry, parts };
   }
