@@ -184,7 +184,7 @@ VARIABLES = {
 
 
 @pytest.mark.asyncio
-@pytest.mark.starts("node")
+@pytest.mark.starts("node", "sh")
 async def test_the_inventory_names_what_a_restart_does_not_bring_back(plant):
     nodes = [
         {"id": id, "type": type, "code" if type == "python" else "func": code}
