@@ -80,6 +80,19 @@ def test_an_offline_device_is_upgraded_when_it_returns_unless_its_version_has_ch
     assert not upgrade.is_open
 
 
+def test_the_first_device_to_return_proves_the_version_if_all_were_offline():
+    for result, second in (("upgraded", "y"), ("rolled-back", "")):
+        upgrade = begin({}, offline="xy")
+        for device in upgrade.devices.values():
+            device.version, device.is_awaited = "1", True
+        upgrade.continue_for(cards("x"))
+        upgrade.step(cards("x"), 1)
+        upgrade.step(online := cards("xy"), 1)
+        assert finish_wave(upgrade, online, result) == "x"
+        assert finish_wave(upgrade, online) == second
+        assert upgrade.state == ("completed" if second else "failed")
+
+
 def test_a_failed_upgrade_awaits_no_device():
     upgrade = begin(online := cards("a"), offline="x")
     upgrade.devices["x"].is_awaited = True

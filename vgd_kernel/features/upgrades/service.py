@@ -282,11 +282,9 @@ class Upgrades:
             )
             driver = self._driver_of(upgrade)
             driver.look()
-            if not upgrade.named("installing", "current"):
+            if not upgrade.named("installing", "current", "offline"):
                 causes = [f"{n} is {d.state}: {d.reason}" for n, d in upgrade.devices.items()]
                 more = [f"There are {len(causes) - 10} more."] if causes[10:] else []
-                if upgrade.named("offline"):
-                    more += ["An upgrade needs one device online, to try the release first."]
                 texts = ["None of the devices can be upgraded.", *causes[:10], *more]
                 raise UpgradeStateError(" ".join(texts))
             for earlier in self._drivers:

@@ -7,6 +7,7 @@ import pytest
 from waiting import until
 from wheels import wheel
 
+from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.model.rights import ROLES
 
 FILES = {"vgd_kernel/features/upgrades/__init__.py": ""}
@@ -46,6 +47,17 @@ async def test_an_upgrade_is_checked_recorded_and_audited(call, vgd, keeper, tmp
     assert await call("GET", "/upgrades/{id}", id=upgrade["id"]) == upgrade
     await call("POST", "/upgrades/{id}/cancel", id="latest", expect=409)
     assert upgrade["sha256"] in json.dumps(await call("GET", "/audit"))
+
+
+@pytest.mark.defaults("upgrades")
+async def test_an_upgrade_of_only_offline_devices_awaits_them(vgd, tmp_path, monkeypatch):
+    away = {"name": "away", "version": "1", "labels": {}}
+    monkeypatch.setattr(Devices, "all", lambda self: [away])
+    new = wheel(tmp_path, "visualgriddev", "9", FILES)
+    code, output = await vgd("device", "upgrade", "--to", new, "away")
+    assert (code, "They are upgraded when they return" in output) == (1, True), output
+    code, output = await vgd("device", "upgrade", "--cancel")
+    assert (code, "canceled (1 offline)" in output) == (0, True), output
 
 
 @pytest.fixture
