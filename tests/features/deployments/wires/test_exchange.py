@@ -85,14 +85,16 @@ async def test_a_worker_with_an_unknown_key_gets_in_nothing_and_is_told(
 
 
 async def test_a_worker_that_was_refused_gets_in_as_soon_as_its_key_is_known(
-    exchanges, sink, caplog
+    exchanges, sink, caplog, monkeypatch
 ):
+    monkeypatch.setattr(link, "REPORT_AT_REFUSALS", math.inf)  # however slow this machine is
     a, b, taken = exchanges("late", known=False), exchanges(), sink()
     b.receive("w", taken)
     a.connect("w", [exchanges.peer(b)]).send({"payload": 1})
-    await until(lambda: "rejected the connection" in caplog.text)
+    await until(lambda: "its key does not belong to a worker" in caplog.text)
     exchanges.names[a.public_key] = "late"
     await until(lambda: taken.got == [1])
+    assert "rejected the connection" not in caplog.text
 
 
 async def test_a_wire_that_is_cut_while_its_receiver_dies_leaves_the_others_alone(exchanges, sink):
@@ -311,8 +313,9 @@ async def test_a_cable_that_is_cut_again_and_again_loses_and_doubles_nothing(exc
 
 
 async def test_who_is_not_welcome_any_more_is_broken_off_and_others_lose_nothing(
-    exchanges, sink, caplog
+    exchanges, sink, caplog, monkeypatch
 ):
+    monkeypatch.setattr(link, "REFUSED_S", 0.001)
     good, bad, b = exchanges("good"), exchanges("bad"), exchanges()
     taken = sink()
     b.receive("w", taken)

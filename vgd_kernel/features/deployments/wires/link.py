@@ -32,7 +32,7 @@ REFUSED_S = 0.25
 a worker often reconnects before the server has authorized it with the others."""
 
 REPORT_AT_REFUSALS = 12
-"""After this many consecutive rejections (3 s), they are reported to the sending flow."""
+"""After this many consecutive rejections (3 s), they are logged and reported to the flow."""
 
 DETOUR_AFTER_S = 0.15
 """A detour is also tried when a connection is down for this long; a brief drop recovers within 20
@@ -255,9 +255,8 @@ class PeerLink:
 
     def _refused(self, reason: str) -> None:
         self._refusals += 1
-        if self._refusals == 1:
-            logger.error("The worker at %s rejected the connection: %s", self._peer.address, reason)
         if self._refusals == REPORT_AT_REFUSALS:
+            logger.error("The worker at %s rejected the connection: %s", self._peer.address, reason)
             for lane in tuple(self._lanes.values()):
                 lane.refused(reason)
 
