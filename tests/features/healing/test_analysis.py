@@ -126,6 +126,9 @@ def test_opening_a_circuit_is_proposed_only_for_a_service_that_worked(has_answer
         loop.play(1, flow(failing=float(has_answered), copy={"circuits": [circuit]}))
     actions = [action for each in loop.healer.incidents.values() for action in each.actions]
     assert ([action.step.remedy for action in actions], loop.done) == (proposed, [])
+    if proposed:
+        sentences = [each.sentence for each in loop.healer.incidents.values()]
+        assert any(each.startswith("The service at http://erp has not") for each in sentences)
 
 
 @pytest.mark.parametrize(("replicas", "done"), [(1, []), (2, ["scale"])])

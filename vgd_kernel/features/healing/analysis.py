@@ -167,7 +167,8 @@ class Analysis:
             opening = steps.open_circuit(copy, circuit)
             yield Symptom(
                 key,
-                f"{circuit.target} has not responded to {circuit.failures:,} consecutive calls",
+                f"the service at {circuit.target} has not responded to "
+                f"{circuit.failures:,} consecutive calls",
                 steps.applicable(None if circuit.is_open else opening, steps.pause_source(copy)),
             )
 
