@@ -22,7 +22,7 @@ def hosted(name, epoch, revision=1):
 class Bench:
     """A machine whose invariants are checked after every event."""
 
-    def __init__(self, *, settled=True, own_workers=False):
+    def __init__(self, *, settled=True, own_workers=0):
         self.machine = PlacementMachine(own_workers=own_workers)
         if settled:
             self.do(Settled())

@@ -223,7 +223,7 @@ def test_a_deployment_that_ends_its_workers_is_stopped_from_doing_so(bench):
 
 
 def test_nobody_is_asked_for_a_worker_while_those_of_the_server_start():
-    bench = Bench(own_workers=True)
+    bench = Bench(own_workers=1)
     bench.want(site="plant")
     assert bench.copy().reason == "the platform's workers are starting"
     bench.do(Joined(card("local-1")))

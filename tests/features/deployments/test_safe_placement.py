@@ -11,6 +11,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Load,
     Lost,
     Move,
+    Remind,
     Restart,
     Settled,
     Started,
@@ -30,7 +31,7 @@ def bench_with(*cards, **options):
 
 
 def test_a_part_without_placement_waits_for_the_servers_workers():
-    bench = bench_with(EDGE, own_workers=True)
+    bench = bench_with(EDGE, own_workers=1)
     bench.want(
         "f", 1, part(replicas=2), part("in", labels=EDGE.labels), part("gpu", resources={"GPU": 1})
     )
@@ -43,11 +44,38 @@ def test_a_part_without_placement_waits_for_the_servers_workers():
     "event", [Lost("h:3", "killed", 0), Drain("h:3"), Move("f"), Restart("f", "h:1")]
 )
 def test_nothing_moves_it_to_a_device(event):
-    bench = bench_with(EDGE, OWN, own_workers=True)
+    bench = bench_with(EDGE, OWN, own_workers=1)
     bench.want()
     bench.do(Started("f", 11))
     bench.do(event)
     assert bench.places()["f"] in ("h:3", "waiting")
+
+
+APART = (part(), part("second", apart="main"))
+OTHER = replace(card("local-2", 5), embedded=True)
+
+
+def test_a_part_that_must_be_apart_waits_for_a_starting_or_restarting_worker():
+    bench = bench_with(EDGE, OWN, own_workers=2)
+    (first_wait,) = (each for each in bench.want("f", 1, *APART) if isinstance(each, Remind))
+    assert bench.copy("f/second").reason == WORKERS_START
+    bench.do(Joined(OTHER))
+    assert bench.places() == {"f": "h:3", "f/second": "h:5"}
+    bench.do(Lost("h:5", "killed", 0))
+    bench.do(first_wait.event)
+    assert bench.places() == {"f": "h:3", "f/second": "waiting"}
+    bench.do(Joined(replace(OTHER, port=7)))
+    assert bench.places() == {"f": "h:3", "f/second": "h:7"}
+
+
+@pytest.mark.parametrize("own_workers", [1, 2])
+def test_it_uses_a_device_if_the_servers_workers_are_too_few_or_overdue(own_workers):
+    bench = bench_with(EDGE, OWN, own_workers=own_workers)
+    waits = [each for each in bench.want("f", 1, *APART) if isinstance(each, Remind)]
+    assert len(waits) == own_workers - 1
+    for wait in waits:
+        bench.do(wait.event)
+    assert bench.places() == {"f": "h:3", "f/second": "h:1"}
 
 
 def test_a_central_node_that_is_added_to_a_devices_flow_runs_on_the_server():
@@ -59,7 +87,7 @@ def test_a_central_node_that_is_added_to_a_devices_flow_runs_on_the_server():
 
 @pytest.mark.parametrize("still_running", [(hosted("f", 11),), ()])
 def test_a_stored_deployment_stays_on_its_device_until_that_is_drained(still_running):
-    bench = Bench(settled=False, own_workers=True)
+    bench = Bench(settled=False, own_workers=1)
     bench.do(Load("f", 1, (part(),), True, 10, {"f": 11}, {"f": EDGE}))
     for event in (Joined(OWN), Joined(EDGE, still_running), Settled({}, {"f": EDGE})):
         bench.do(event)

@@ -8,7 +8,8 @@ The rules, in order of precedence:
    moves when its worker is gone, is being drained, or no longer fits.
 3. A replica that requires neither labels nor resources runs on the server's own workers, if there
    are any. It uses another worker only if it ran there last, or if they lack its modules or run a
-   partition that it must be apart from. A reserved worker takes only replicas that require labels.
+   partition that it must be apart from; in that case, it first waits for those that are starting.
+   A reserved worker takes only replicas that require labels.
 4. Among the workers that fit, those without a replica of the same partition come first, then those
    with the fewest replicas, then by name.
 
@@ -128,6 +129,7 @@ def plan(
     present: Mapping[str, str],
     *,
     more_come: bool = False,
+    awaits_own: bool = False,
 ) -> Plan:
     """Place replicas on workers.
 
@@ -135,6 +137,7 @@ def plan(
         asks: The replicas to place, including running ones. Others count only as used capacity.
         present: The worker ID of each running replica, by replica ID.
         more_come: The server has embedded workers, even if none is among ``workers`` now.
+        awaits_own: Some of them are starting, and are worth waiting for.
     """
     bundles = sorted(_bundles(asks), key=lambda bundle: bundle.order)
     room = _Capacity(workers, bundles, more_come=more_come)
@@ -150,8 +153,9 @@ def plan(
             left.append(bundle)
     waiting = {}
     for bundle in left:
-        worker = room.choose(bundle)
-        if worker:
+        if awaits_own and room.needs_another_own(bundle):
+            waiting.update(dict.fromkeys(bundle.ids, WORKERS_START))
+        elif worker := room.choose(bundle):
             room.take(bundle, worker)
             placed.update(dict.fromkeys(bundle.ids, worker))
         else:
@@ -252,6 +256,12 @@ class _Capacity:
             not _missing(bundle, worker) and self._is_apart(bundle, worker.id)
             for worker in self._own
         )
+
+    def needs_another_own(self, bundle: _Bundle) -> bool:
+        """Return whether only ``apart`` keeps a bundle off the server's own workers."""
+        if bundle.labels or bundle.resources or bundle.conflict or self._is_central(bundle):
+            return False
+        return any(not _missing(bundle, worker) for worker in self._own)
 
     def former_places(self, bundle: _Bundle) -> list[str]:
         """Return the other machines that have the files of a central bundle."""

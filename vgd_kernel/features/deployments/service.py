@@ -154,9 +154,9 @@ class Deployments:
             self._journals,
             silent_after_s=settings.silent_after_s,
             busy_limit_s=settings.busy_limit_s,
-            own_workers=isinstance(cluster, DaskCluster)
-            and settings.workers > 0
-            and not settings.scheduler,
+            own_workers=settings.workers
+            if isinstance(cluster, DaskCluster) and not settings.scheduler
+            else 0,
             contexts=contexts or ContextSettings(),
             on_frame=self._on_frame,
             on_show=self._show,

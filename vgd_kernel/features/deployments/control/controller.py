@@ -124,7 +124,7 @@ class Controller:
         *,
         silent_after_s: float,
         busy_limit_s: float,
-        own_workers: bool,
+        own_workers: int,
         contexts: ContextSettings,
         on_frame: Callable[[str, dict[str, Any]], None],
         on_show: Callable[[str], None],
@@ -138,7 +138,7 @@ class Controller:
             journals: Receives the workers' log records.
             silent_after_s: A worker without a heartbeat for this long is lost.
             busy_limit_s: A worker whose event loop is blocked for this long is lost.
-            own_workers: Whether the server starts workers itself.
+            own_workers: How many workers the server starts itself.
             contexts: The flows' context stores, and how often their state is saved.
             on_frame: Called with a replica's ID and one of its live frames.
             on_show: Called with a deployment's name when its phase may have changed.

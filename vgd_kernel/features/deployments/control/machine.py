@@ -62,6 +62,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Load,
     Lost,
     Move,
+    Overdue,
     Place,
     Prepared,
     Refused,
@@ -112,6 +113,9 @@ if it takes other deployments down. systemd stops after 5 starts in 10 s by defa
 
 LOSSES_WITHIN_S = 60.0
 
+OWN_WORKER_S = 60.0
+"""How long a replica waits for a missing embedded worker before it uses another machine."""
+
 
 class PlacementMachine:
     """Turns cluster events into effects.
@@ -122,9 +126,11 @@ class PlacementMachine:
         busy: Why running workers are not responding, by address.
     """
 
-    def __init__(self, *, own_workers: bool = False) -> None:
-        """``own_workers`` is True if the server starts and supervises embedded workers."""
+    def __init__(self, *, own_workers: int = 0) -> None:
+        """``own_workers`` is the number of embedded workers that the server supervises."""
         self._own_workers = own_workers
+        self._own_changes = 0  # how often one has joined or left
+        self._overdue_at = 0  # that count when the last wait for one ended
         self.items: dict[str, ReplicaSet] = {}
         self.workers: dict[str, WorkerCard] = {}
         self.draining: set[str] = set()
@@ -231,12 +237,18 @@ class PlacementMachine:
                 yield Show(item.name, f"device {event.device} was removed from the group")
 
     def _has_own_workers(self) -> bool:
-        return self._own_workers or any(card.embedded for card in self.workers.values())
+        return self._own_workers > 0 or any(card.embedded for card in self.workers.values())
+
+    def _awaits_own_worker(self) -> bool:
+        if self._overdue_at == self._own_changes:
+            return False
+        return 0 < sum(card.embedded for card in self.workers.values()) < self._own_workers
 
     def _drop_worker(self, address: str) -> tuple[WorkerCard, list[Copy]]:
         """Forget a worker; return it with the replicas that it had."""
         copies = list(self.copies_on(address))
         card = self.workers.pop(address)
+        self._own_changes += card.embedded
         del self._modules[address]
         self._addresses[card.name].remove(address)
         if not self._addresses[card.name]:
@@ -306,10 +318,17 @@ class PlacementMachine:
             return [effect for item in items for effect in self._hold(item)]
         present = {copy.id: copy.address for item in items for copy in item.planned if copy.address}
         asks, candidates = (ask for item in items for ask in item.asks()), self._candidates(items)
+        awaits_own = self._awaits_own_worker()
         result = plan(
-            map(self._with_isolation, asks), candidates, present, more_come=self._own_workers
+            map(self._with_isolation, asks),
+            candidates,
+            present,
+            more_come=self._own_workers > 0,
+            awaits_own=awaits_own,
         )
         effects: list[Effect] = []
+        if awaits_own and WORKERS_START in result.waiting.values():
+            effects.append(Remind(OWN_WORKER_S, Overdue(self._own_changes)))
         for item in items:
             for copy in item.planned:
                 place = result.places.get(copy.id, "")
@@ -470,6 +489,9 @@ class PlacementMachine:
                 elif wait_s := self._suspects.release(group):
                     return [Remind(wait_s, event)]
                 return self._place_waiting()
+            case Overdue(own_changes):
+                self._overdue_at = max(self._overdue_at, own_changes)
+                return self._place_waiting()
             case Expired():
                 return self._expire(event)
             case Started():
@@ -543,6 +565,7 @@ class PlacementMachine:
             effects += self._leave(card.address)
         if card.address not in self.workers:
             self._addresses.setdefault(card.name, []).append(card.address)
+            self._own_changes += card.embedded
         self.workers[card.address] = card
         self.rejected.pop(card.name, None)
         self._modules[card.address] = event.modules

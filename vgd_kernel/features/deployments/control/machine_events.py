@@ -164,6 +164,13 @@ class Release:
 
 
 @dataclass(frozen=True, slots=True)
+class Overdue:
+    """The wait for a missing embedded worker is over, unless one has joined or left since."""
+
+    own_changes: int
+
+
+@dataclass(frozen=True, slots=True)
 class Expired:
     """Single-instance replicas no longer run on an unreachable worker.
 
@@ -268,6 +275,7 @@ ClusterEvent = (
     | Lost
     | Busy
     | Release
+    | Overdue
     | Expired
     | Started
     | Reported
