@@ -99,7 +99,8 @@ class SqliteDriver:
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)  # a misspelled "column" is an error
         connection.pragma("foreign_keys", True)
         if is_new and (database.is_confined or locks_are_shared()):
-            connection.pragma("journal_mode", "wal")  # readers do not block a writer
+            with contextlib.suppress(apsw.BusyError):  # another node is creating the file too
+                connection.pragma("journal_mode", "wal")  # readers do not block a writer
         connection.create_scalar_function("embed", partial(_for_one, functions.embed), 1)
         connection.create_scalar_function("complete", partial(_for_one, functions.complete), 1)
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
