@@ -141,11 +141,12 @@ def test_a_column_without_values_or_a_type_gets_a_warning_in_parquet():
     assert '"b" got Parquet\'s type null' in warning
 
 
-def test_a_narrow_partition_column_gets_a_warning():
-    table = from_arrow(pa.table({"k": pa.array([1], pa.int16()), "v": [1]}))
+@pytest.mark.parametrize("kind", [pa.int16(), pa.decimal128(4, 2)])
+def test_a_partition_column_that_loses_its_type_gets_a_warning(kind):
+    table = from_arrow(pa.table({"k": pa.array([1], kind), "v": [1]}))
     style = Style(partition_by=("k",))
     (warning,) = write_partitions([table], "parts", style, LocalPublishing(), Options())
-    assert warning.endswith("read back as int16.")
+    assert warning.endswith(f"read back as {kind}.")
 
 
 def test_nested_cells_are_json_and_times_keep_nanoseconds():

@@ -94,12 +94,14 @@ class Spooled:
                     columns[name] = pd.Series(pd.array(column, dtype), copy=False)
                 else:
                     columns[name] = copy_of_arrow(name, column, dtype)
-            frame = with_string_types(pd.DataFrame(columns, copy=False), self.origins)
+            frame = pd.DataFrame(columns, copy=False)
             if LABEL in names:
                 labels = pl.DataFrame(table.select([LABEL])).with_columns(any=True)
                 frame.index = lowering.to_pandas(labels, {}).index.copy(deep=True)
         del columns
-        return in_group_order(frame, self.group_keys, lambda: work.progress("sorting the groups"))
+        frame = in_group_order(frame, self.group_keys, lambda: work.progress("sorting the groups"))
+        with_string_types(frame, self.origins)
+        return frame
 
     def rows(self) -> int:
         """Return the number of rows."""

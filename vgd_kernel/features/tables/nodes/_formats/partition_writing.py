@@ -132,12 +132,8 @@ def _partitions(
         ):
             text = "Partition by columns with simple values, and leave at least one for the files."
             raise TableError(text, field="partitionBy")
-        narrow = (
-            key
-            for key in keys
-            if re.fullmatch(r"(?i)(u?int|float)(8|16|32)", frame[key].dtype.name)
-        )
-        kinds |= {key: frame[key].dtype.name.lower() for key in narrow if key in kinds}
+        names = {key: frame[key].dtype.name.lower().removesuffix("[pyarrow]") for key in kinds}
+        kinds |= {x: own for x, own in names.items() if re.match(r"\D+(8|16|32)$|decimal", own)}
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
