@@ -101,6 +101,28 @@ async def test_an_asynchronous_handler_counts_while_it_runs_and_so_does_what_it_
         assert seen == [1]
 
 
+async def test_the_barriers_of_a_burst_continue_as_one(flow, node):
+    gate = asyncio.Event()
+
+    def slow(ctx):
+        async def receive(msg):
+            await gate.wait()
+
+        return receive
+
+    async with flow([node("a", type="code")], code={"a": slow}) as bench:
+        run, seen = bench.run, []
+        for number in range(200):
+            run.after_handled(lambda n=number: seen.append(n), lambda: run.send("a", {}))
+        await spin(lambda: not run.queued)
+        assert seen == []
+        passed = run._barriers.passed
+        gate.set()
+        await spin(lambda: len(seen) == 200)
+        assert sorted(seen) == list(range(200))
+        assert run._barriers.passed - passed < 10
+
+
 async def test_an_asynchronous_handler_that_does_not_end_is_never_taken_for_handled(flow, node):
     clock = VirtualClock()
 

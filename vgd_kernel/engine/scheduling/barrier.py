@@ -16,7 +16,8 @@ Asynchronous handlers that took a tracked message are awaited, and so is whateve
 last of them finishes. Those entries cannot be distinguished from unrelated ones, so a message that
 makes more hops than the run has nodes is assumed to loop and is ignored. Handlers started in the
 meantime may already have received results, and are awaited too, for at most one round per node
-among them, so that steady traffic cannot hold a barrier open.
+among them, so that steady traffic cannot hold a barrier open. Barriers that would follow the same
+entries become one, or the markers of a burst would keep the queue, and so themselves, busy.
 
 A barrier only observes that work has finished. `custody` decides whether a source may be
 acknowledged, because it knows about canceled tasks and messages that nodes hold (delay, join).
@@ -42,6 +43,8 @@ LIMIT_S = 30.0
 MANY_HOPS = 10_000
 """With fewer hops than this, a delay is attributed to slow nodes rather than a loop."""
 
+_Calls = list[Callable[[], None]]
+
 
 class AfterHandled(Protocol):
     """See `Barriers.after`."""
@@ -57,12 +60,12 @@ class AfterHandled(Protocol):
 
 
 class _Barrier:
-    """One barrier; ``call`` is None once it has completed or been abandoned."""
+    """One barrier; ``calls`` is empty once it has completed or been abandoned."""
 
-    __slots__ = ("begun", "call", "due_s", "first", "hops", "owners", "rounds", "steps", "tasks")
+    __slots__ = ("begun", "calls", "due_s", "first", "hops", "owners", "rounds", "steps", "tasks")
 
-    def __init__(self, call: Callable[[], None], due_s: float, begun: int, hops: int) -> None:
-        self.call: Callable[[], None] | None = call
+    def __init__(self, calls: _Calls, due_s: float, begun: int, hops: int) -> None:
+        self.calls = calls
         self.due_s = due_s
         self.begun = self.first = begun
         self.hops = hops
@@ -91,6 +94,7 @@ class Barriers:
         self._fronts.bind(self._front)
         self._backs.bind(self._back)
         self._marks = (self._fronts.target, self._backs.target)
+        self._joinable: _Barrier | None = None
 
     def after(
         self,
@@ -108,31 +112,33 @@ class Barriers:
         """
         due_s = self._clock.now() + limit_s
         if send is None:
-            self._follow(call, due_s)
+            self._follow([call], due_s)
             return
-        barrier = _Barrier(call, due_s, self._activity.begun, sys.maxsize)
+        barrier = _Barrier([call], due_s, self._activity.begun, sys.maxsize)
         self._fronts.deliver(barrier)
         try:
             send()
         finally:
             self._backs.deliver(barrier)
 
-    def _follow(self, call: Callable[[], None], due_s: float) -> _Barrier:
+    def _follow(self, calls: _Calls, due_s: float) -> _Barrier:
         """Track everything that is queued now, with no marker in front of it."""
         hops = 2 * self._count_nodes() + 1  # a node may queue a call to itself (`ctx.soon`)
-        barrier = _Barrier(call, due_s, self._activity.begun, hops)
+        barrier = _Barrier(calls, due_s, self._activity.begun, hops)
         self._backs.deliver(barrier)
         self._fronts.deliver(barrier)
         return barrier
 
     def _front(self, barrier: _Barrier) -> None:
         self.passed += 1
-        if barrier.call is not None:
+        if barrier.calls:
             barrier.begun = self._activity.begun
             self._fronts.deliver(barrier)
 
     def _back(self, barrier: _Barrier) -> None:
         self.passed += 1
+        if barrier is self._joinable:
+            self._joinable = None
         if self._activity.begun != barrier.begun:
             tasks = self._activity.working_since(barrier.begun)
             barrier.tasks |= tasks
@@ -141,16 +147,17 @@ class Barriers:
         if barrier.hops and self._has_followers(barrier):
             barrier.steps += 1
             if barrier.steps > MANY_HOPS and self._clock.now() > barrier.due_s:
-                barrier.call = None
+                barrier.calls = []
             else:
                 self._backs.deliver(barrier)
             return
-        call, barrier.call = barrier.call, None
-        assert call is not None, "a barrier has one back mark, and this was its last"
+        calls, barrier.calls = barrier.calls, []
+        assert calls, "a barrier has one back mark, and this was its last"
         if barrier.tasks:
-            self._wait(barrier, call)
+            self._wait(barrier, calls)
         else:
-            _answer(call)
+            for call in calls:
+                _answer(call)
 
     def _has_followers(self, barrier: _Barrier) -> bool:
         """Return whether a message is queued behind the front marker."""
@@ -161,7 +168,7 @@ class Barriers:
                 return True
         raise AssertionError("the front mark stands behind the back mark that is handled")
 
-    def _wait(self, barrier: _Barrier, call: Callable[[], None]) -> None:
+    def _wait(self, barrier: _Barrier, calls: _Calls) -> None:
         """Wait for a barrier's tasks, and then for the work that they queued or started."""
         left = len(barrier.tasks)
 
@@ -169,15 +176,27 @@ class Barriers:
             nonlocal left
             left -= 1
             if left == 0:
-                later = self._activity.working_since(barrier.first)
-                following = self._follow(call, barrier.due_s)
-                following.rounds = barrier.rounds + 1
-                following.owners = barrier.owners | self._activity.owners_of(later)
-                if following.rounds < len(following.owners):
-                    following.tasks = later
+                self._next_round(barrier, calls)
 
         for task in barrier.tasks:
             task.add_done_callback(ended)
+
+    def _next_round(self, barrier: _Barrier, calls: _Calls) -> None:
+        later = self._activity.working_since(barrier.first)
+        rounds, owners = barrier.rounds + 1, barrier.owners | self._activity.owners_of(later)
+        awaits_later = rounds < len(owners)
+        _, newest = next(self._scheduler.newest(), (None, None))
+        other = self._joinable
+        if not awaits_later and other is not None and other is newest and other.owners == owners:
+            other.calls += calls
+            other.rounds = min(other.rounds, rounds)
+            return
+        following = self._follow(calls, barrier.due_s)
+        following.rounds, following.owners = rounds, owners
+        if awaits_later:
+            following.tasks = later
+        else:
+            self._joinable = following
 
 
 def _answer(call: Callable[[], None]) -> None:
