@@ -57,7 +57,7 @@ if TYPE_CHECKING:
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
-    "graph", "runs notebook", "combines inputs",
+    "graph", "step output", "runs notebook", "combines inputs",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -71,6 +71,7 @@ Role = Literal[
 - ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
 - ``graph``: it runs other nodes as its steps, which are placed with it
   (`vgd_kernel.model.document.graphs`).
+- ``step output``: it hands what the node in its field ``step`` sends to that node's graph.
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 - ``combines inputs``: it makes one result of what arrives on several wires.
 """

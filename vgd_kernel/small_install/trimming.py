@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import struct
+import sysconfig
 from pathlib import Path
 
 _PACKAGES = (
@@ -23,7 +23,8 @@ _SEGMENT = struct.Struct("<8xQ16xQ")
 
 def remove_tests_and_sources(site: Path) -> None:
     """Delete test suites and sources from ``site-packages``, and launchers except on Windows."""
-    suffixes = _SOURCES if os.name == "nt" else (*_SOURCES, ".exe")
+    runs_launchers = sysconfig.get_config_var("EXE") == ".exe"
+    suffixes = _SOURCES if runs_launchers else (*_SOURCES, ".exe")
     for package in (site / name for name in _PACKAGES):
         for pattern in ("test/", "tests/", "*/tests/", "*/*/tests/"):
             for folder in list(package.glob(pattern)):

@@ -206,7 +206,11 @@ def find_islands(
     if guarantees.is_confined:
         note = "Its other nodes run in Python, where the sandbox guards them."
         return Islands({id: f"{why} {note}" for id, why in reasons.items()}, frozenset(guests))
-    steps = {n.entry.get("step") for n in plan.nodes.values() if n.builtin_type == "graph step"}
+    steps = {
+        node.entry.get("step")
+        for node in plan.nodes.values()
+        if node.config is not None and "step output" in node.config.spec.roles
+    }
     able = {id: n for id, n in plan.nodes.items() if id not in steps and _can_move(n, guarantees)}
     for node in able.values():
         if demand is not None and (why := demand(node.entry)):

@@ -22,6 +22,7 @@ class GraphStep(Node):
         reaches="nothing",
         hears="complete",
         hidden=True,
+        roles=("step output",),
     )
 
     graph: str = hidden_field("")
