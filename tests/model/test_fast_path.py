@@ -136,3 +136,21 @@ def test_tabs_count_together_only_if_something_connects_them():
         {"id": "in", "z": "b", "type": "link in"},
     ]
     assert list(differences(loads + changes + links)) == ["b0"]
+
+
+@pytest.mark.parametrize(
+    ("first", "expected"),
+    [
+        ({"type": "inject"}, []),
+        ({"type": "inject", "payload": "options", "payloadType": "flow"}, ["csv"]),
+        ({"type": "function", "func": "return msg"}, ["csv"]),
+    ],
+)
+def test_a_parser_is_exact_if_no_value_of_a_function_reaches_it(first, expected):
+    entries = [
+        {"id": "first", "wires": [["file"]], **first},
+        {"id": "file", "type": "file in", "wires": [["csv"]]},
+        {"id": "csv", "type": "csv", "wires": [["last"]]},
+        {"id": "last", "type": "function", "func": "return msg", "wires": []},
+    ]
+    assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected

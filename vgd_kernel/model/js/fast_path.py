@@ -20,6 +20,7 @@ from itertools import combinations
 from typing import NamedTuple
 
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
+from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Objects, UnprovenError
 
 
@@ -59,6 +60,8 @@ _EXACT = frozenset({
     "batch", "change", "inject", "join", "json", "range", "rbe", "split", "switch", "template",
     "trigger",
 })  # fmt: skip
+_PARSERS = frozenset({"csv", "html", "xml", "yaml"})
+_READERS = frozenset({"file in", "mqtt in"})
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
 _NAMES_CONTEXT = re.compile(
@@ -120,7 +123,7 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         shared = _shared_places(total)
         functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
         for entry, _ in members if functions else ():
-            if not _is_javascript(entry) and not _is_exact(entry):
+            if not (_is_javascript(entry) or _is_exact(entry) or _parses_input(entry, enabled)):
                 result[str(entry["id"])] = _CONVERTED
         users = [
             id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
@@ -142,6 +145,25 @@ def _is_exact(entry: Entry) -> bool:
         field == "p" and re.search(r"\[[^'\"]|\.\d", text) for field, text in texts
     )
     return kind == "inject" or (kind in _EXACT and not is_expression and not sets_index)
+
+
+def _parses_input(entry: Entry, entries: Collection[Entry]) -> bool:
+    """Return whether a parser gets only what was read from outside, and no value of a function."""
+
+    def has_only_outside_input(node: Entry, kinds: Collection[str]) -> bool:
+        senders = [e for e in entries if any(to == node["id"] for _, to in wires_of(e))]
+        return (bool(senders) or node is not entry) and all(
+            each["type"] in kinds
+            and not _use_of_core_node(each).inspected
+            and (each["type"] == "inject" or has_only_outside_input(each, ("inject",)))
+            for each in senders
+        )
+
+    return (
+        entry["type"] in _PARSERS
+        and not any(e["id"] == entry.get("z") and e["type"] == "subflow" for e in entries)
+        and has_only_outside_input(entry, _READERS)
+    )
 
 
 def _shared_places(use: _Use) -> Objects:
