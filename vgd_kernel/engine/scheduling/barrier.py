@@ -186,8 +186,8 @@ class Barriers:
         rounds, owners = barrier.rounds + 1, barrier.owners | self._activity.owners_of(later)
         awaits_later = rounds < len(owners)
         _, newest = next(self._scheduler.newest(), (None, None))
-        other = self._joinable
-        if not awaits_later and other is not None and other is newest and other.owners == owners:
+        other = self._joinable if newest is self._joinable else None
+        if other is not None and other.owners == owners and not awaits_later:
             other.calls += calls
             other.rounds = min(other.rounds, rounds)
             return
