@@ -186,9 +186,12 @@ async def test_a_node_that_ends_the_process_when_it_starts_is_left_out(palette):
 
 
 async def test_a_full_flow_holds_a_source_in_node_up(palette):
-    flood = """node.on('input', () => setTimeout(() => {
+    # The flood starts after the input is confirmed; until then, Python reads whatever arrives.
+    flood = """node.on('input', async () => {
+      node.send({payload: -1});
+      for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
       for (let i = 0; i < 3000; i++) node.send({payload: i, pad: 'x'.repeat(2000)});
-    }, 20) && node.send({payload: -1}))"""
+    })"""
     waits = {"id": "waits", "type": "gate", "wires": [["out"]]}
     opened, arrived = asyncio.Event(), []
 
