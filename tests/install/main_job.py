@@ -41,11 +41,11 @@ def wait_for(look):
 
 def greeting():
     flow = Flow("greeting")
-    code = f"print({TEXT!r})\nreturn {{**msg, 'payload': '<p>' + {TEXT!r} + '</p>'}}"
+    code = f"print({TEXT!r})\nreturn {{**msg, 'payload': [{TEXT!r}]}}"
     last = flow.add("inject", name="start") >> flow.add("python", code=code, name="write")
     if "--no-javascript" not in sys.argv:
         last = last >> flow.add("function", func="return {...msg};")
-    last >> flow.add("html", tag="p", ret="text") >> flow.add("debug", name="out")
+    last >> flow.add("debug", name="out")
     return flow
 
 
@@ -54,6 +54,9 @@ def run():
     flow = greeting()
     assert WIDGET in flow._repr_mimebundle_()[0]
     assert flow.call()["payload"] == [TEXT]
+    page = Flow("page")  # beside a function, the html node would run in Node.js
+    page.add("inject") >> page.add("html", tag="p", ret="text") >> page.add("debug")
+    assert page.call({"payload": f"<p>{TEXT}</p>"})["payload"] == [TEXT]
 
 
 def deploy():

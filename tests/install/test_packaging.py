@@ -95,7 +95,9 @@ def test_flows_run_in_an_environment_without_jupyter(
         bin_folder / "vgd", "run", "flow.json", "--inject", 'js={"payload": 21}',
         "--until-idle", "--json", cwd=tmp_path,
     )  # fmt: skip
-    lines = [json.loads(line) for line in printed.splitlines()]
+    warnings = [line for line in printed.splitlines() if line.startswith("vgd: warn")]
+    assert any('node "js"' in line and "vgd palette runtime" in line for line in warnings)
+    lines = [json.loads(line) for line in printed.splitlines() if line not in warnings]
     assert [(line["node"], line["msg"]["payload"]) for line in lines] == [("out", 42)]
     missing = call(
         bin_folder / "python", "-c", "import jupyter_server", cwd=tmp_path, check=False
