@@ -38,7 +38,7 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
         values = values.astype("int64" if isinstance(values.dtype, np.dtype) else "Int64")
     if kind == "f":
         totals = add(values)
-        if running and (values.abs() == np.inf).any():  # pandas goes on with NaN
+        if running and (values.abs() == np.inf).any():  # pandas continues with NaN
             totals = values.groupby(groups, observed=True).transform(pd.Series.cumsum)
         return clean_sum(totals, add(values.abs()) if (values < 0).any() else totals)
     if kind in "iu" and values.count():
