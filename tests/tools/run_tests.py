@@ -39,10 +39,10 @@ NO_TESTS = 5
 """The exit code of pytest when all tests of a part are in other tiers."""
 
 ARTIFACTS = Path("tests/artifacts")
-BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60}
+BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60, "long": 120 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-AT_ONCE = {"unit": 7, "integration": min((os.cpu_count() or 1) + 2, 8)}
+AT_ONCE = {"unit": 7, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 3}
 """Parts that run side by side. The unit tier has so few that all start together."""
 
 PROGRESS_S = 10.0
@@ -63,6 +63,14 @@ GROUPS = {
         "tests/integration/test_hub.py": 1,
         "tests/install": 1,
         "tests/e2e": 2,
+    },
+    "long": {
+        "tests/integration/test_ledger.py": 1,
+        "tests/install": 6,
+        "tests/integration": 10,
+        "tests/e2e": 5,
+        SHARED_PAGE: 3,
+        "tests": 6,
     },
 }
 """For each tier, paths with their number of parts; those with the longest parts come first.
@@ -245,7 +253,7 @@ def main(tier: str, *arguments: str) -> int:
     signal.signal(signal.SIGTERM, end)
     if not arguments and tier != "unit":
         programs.install(tier)
-    if arguments or tier == "long":
+    if arguments:
         names_tests = any(Path(each.partition("::")[0]).exists() for each in arguments)
         selection = [] if names_tests and tier == "unit" else [f"--tier={tier}"]
         signal.signal(signal.SIGINT, lambda *_: None)  # pytest gets Ctrl+C too, and cleans up
