@@ -106,9 +106,7 @@ async def _poison(trial: Trial, rng: Random) -> float:
     (trial.folder / "poison").touch()
     await until(lambda: len(trial.aside()) > known)
     taken = await trial.goes_on()
-    await until(
-        lambda: trial.tells("while processing it, so it was moved to the dead-letter queue")
-    )
+    await until(lambda: trial.tells("crashed 3 times while processing it"))
     return taken
 
 

@@ -47,6 +47,22 @@ class Slow(Node):
         return receive
 
 
+class Deadly(Node):
+    """Stands for a node that kills its process: it notes what the disk has at that moment."""
+
+    spec = NodeSpec(type="deadly", category="test", color="#DDDDDD", icon="unknown")
+    on_poison: ClassVar = None
+
+    def start(self, ctx):
+        def receive(msg):
+            if msg["payload"] == "poison":
+                Deadly.on_poison()
+            else:
+                ctx.send(msg)
+
+        return receive
+
+
 class Sink(Node):
     """Collects the messages of all runs."""
 
@@ -81,7 +97,7 @@ class Worker:
 
     def _boot(self):
         self.home = DataDirectory.open(self.folder / f"home{self.boots}", self.folder / "key")
-        registry = Registry({**installed().classes, "slow": Slow, "sink": Sink})
+        registry = Registry({**installed().classes, "slow": Slow, "deadly": Deadly, "sink": Sink})
         keys = CurveKeys(*zmq.curve_keypair())
         exchange = partial(Exchange, keys, "127.0.0.1", folder=self.folder / "wires")
         self.host = FlowHost(registry, runtime_services(), {}, exchange, home=self.home)
@@ -111,9 +127,9 @@ class Worker:
         finally:
             file.close()
 
-    async def restart(self, *, crash):
+    async def restart(self, *, crash, state=None):
         """Start another host from what the disk has now, or after an orderly stop."""
-        state = self.on_disk()
+        state = state or self.on_disk()
         await self.close()
         self.order = replace(self.order, state=state if crash else self.on_disk())
         self.boots += 1
@@ -460,6 +476,30 @@ async def test_a_message_that_is_in_work_at_each_crash_becomes_a_dead_letter(wor
         await worker.send(number)
     ((payload, reason),) = await worker.dead_letters()
     assert payload == 1
+    assert "crashed 3 times" in reason
+
+
+@pytest.mark.parametrize("before", [("slow", {}), ("change", {"rules": []})])
+async def test_a_stored_message_that_kills_its_worker_at_once_is_the_only_dead_letter(
+    worker, before
+):
+    states = []
+    Deadly.on_poison = lambda: states.append(worker.on_disk())
+    await worker.deploy(chain(("slow", {}), ("change", {"rules": []}), ("deadly", {})))
+    await worker.send(1, 2, "poison", 3)
+    worker.order = replace(
+        worker.order, flow=chain(before, ("change", {"rules": []}), ("deadly", {}))
+    )
+    state = worker.on_disk()
+    await worker.close()
+    Slow.gate.set()
+    for _ in range(3):
+        await worker.restart(crash=True, state=state)
+        await until(lambda: states or worker.run.custody.dead_letters)
+        state = states.pop() if states else None
+    await until(lambda: {1, 2, 3} <= set(payloads()))
+    ((payload, reason),) = await worker.dead_letters()
+    assert payload == "poison"
     assert "crashed 3 times" in reason
 
 

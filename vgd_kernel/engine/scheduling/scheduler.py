@@ -218,6 +218,10 @@ class Scheduler:
         """Return how much is queued for each target; between slices."""
         return Counter(self._queue[::2])
 
+    def oldest(self) -> tuple[Target, Any] | None:
+        """Return the pair that is handled next; between slices."""
+        return (self._queue[0], self._queue[1]) if self._queue else None
+
     def newest(self) -> Iterator[tuple[Target, Any]]:
         """Yield the queued pairs, newest first; inside a handler, down to the current one."""
         for index in range(len(self._queue) - 1, 0, -2):

@@ -14,12 +14,17 @@ Pending messages are redelivered, in order, when their node or the run restarts.
 messages go to its successor. Messages that no node can take become *dead letters*. A message that
 cannot be stored leaves a placeholder, so that the next run counts its loss.
 
+A pending message can kill the process before any checkpoint. So after a crash the queue waits until
+the crash counts are stored. If the next crash comes without progress, the messages are delivered
+one at a time, each after a checkpoint that names it, so that the third blames the right one.
+
 Tracking is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
 
 import asyncio
+import contextlib
 from collections import deque
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from itertools import count, takewhile
@@ -62,6 +67,9 @@ MAX_LOSSES_LOGGED = 20
 MAX_CRASHES = 3
 """A message that a node was working on at this many crashes in a row is a dead letter."""
 
+REPLAY_LIMIT_S = 30.0
+"""Longest time for which messages are delivered one at a time after repeated crashes."""
+
 
 class Holdings(Protocol):
     """The items that nodes hold, and the logs of the last checkpoint; see `Contexts`."""
@@ -97,6 +105,7 @@ class Custody:
             could not store.
         has_stored_work: Pending messages were stored, so they may already be acknowledged.
         checkpoint: Schedules a checkpoint; None if the run's state is not persisted.
+        save: Writes a checkpoint now, and returns whether it is durable; set with `checkpoint`.
         when_sent: Calls back once everything sent to other workers is durable.
     """
 
@@ -124,6 +133,7 @@ class Custody:
         self.ids: dict[str, None] = dict.fromkeys(receipts["ids"] if receipts else ())
         self.dead_letters: deque[Any] = deque(logs.pop(DEAD_LETTERS, ()))
         self.checkpoint: Callable[[], None] | None = None
+        self.save: Callable[[], Awaitable[bool]] | None = None
         self.when_sent: Callable[[Callable[[], None]], None] = lambda call: call()
         self._tickets: deque[_Ticket] = deque()
         self._timer: asyncio.TimerHandle | None = None
@@ -459,6 +469,35 @@ class Custody:
         self._deliver(pairs)
         if restored and self.checkpoint is not None:
             self.accept(lambda: None, lambda: None)
+        crashes = max((self._crashes.get((id, _id_of(msg)), 0) for id, msg in pairs), default=0)
+        if crashes and self.save is not None:
+            self._queue.paused = True
+            self._activity.spawn(self._replay(self.save, crashes), owner="custody", source=True)
+
+    async def _replay(self, save: Callable[[], Awaitable[bool]], crashes: int) -> None:
+        """Resume the queue when another crash would be counted."""
+        try:
+            with contextlib.suppress(TimeoutError):
+                async with asyncio.timeout(REPLAY_LIMIT_S):
+                    await (self._step_through(save) if crashes == MAX_CRASHES - 1 else save())
+        finally:
+            self._queue.resume()
+
+    async def _step_through(self, save: Callable[[], Awaitable[bool]]) -> None:
+        """Handle the queued messages and their results singly, each as the only suspect."""
+        is_handled = asyncio.Event()
+        self._after_handled(is_handled.set)
+        while (head := self._queue.oldest()) and not is_handled.is_set():
+            for id, msg in self._messages([head]):
+                self._crashes = {(id, _id_of(msg)): MAX_CRASHES - 1}
+                if not await save():
+                    return
+            begun = self._activity.begun
+            self._queue.step()
+            if tasks := self._activity.working_since(begun):
+                await asyncio.wait(tasks)
+            self._crashes = {}
+            await asyncio.sleep(0)
 
     def stop(self) -> None:
         """Park queued messages, and any sent later, for the final checkpoint."""

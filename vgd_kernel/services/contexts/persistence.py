@@ -157,6 +157,7 @@ class StatePersister:
         self._initial = {}
         if (custody := contexts.custody) is not None:
             self._custody, custody.checkpoint = custody, self._checkpoint_soon
+            custody.save = self._save
             contexts.on_holder = partial(self._watch_held, contexts, custody)
         store = contexts.stores.get(REPLICATED)
         if isinstance(store, CommittedStore) and store.backend is None:
@@ -222,6 +223,10 @@ class StatePersister:
                 await asyncio.sleep(RETRY_S)
             elif took_s > LONGEST_TURN_S:  # a large state leaves half of the time to the flow
                 await asyncio.sleep(took_s)
+
+    async def _save(self) -> bool:
+        await asyncio.shield(self.flush())  # a write is never left half done
+        return not self._failing and (self._stored is None or await self._stored())
 
     async def _acknowledge(self) -> bool:
         """Acknowledge what the written state covers; False if that state is not safe yet."""
