@@ -15,7 +15,13 @@ from vgd_kernel.features.tables.nodes._formats.options import Options, TableErro
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
-from vgd_kernel.features.tables.nodes._formats.writing import Style, schema_drift, unsupported
+from vgd_kernel.features.tables.nodes._formats.writing import (
+    Style,
+    blanks,
+    merged_blanks,
+    schema_drift,
+    unsupported,
+)
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.features.tables.plan.work import Work
@@ -50,11 +56,12 @@ def stream(
     warnings: list[str] = []
 
     def batches(activity: str) -> Iterator[pd.DataFrame]:
-        done = 0
+        done, blank_cells = 0, set[tuple[str, str | None]]()
         for batch in result.batches(max(1, BATCH_CELLS // len(result.dtypes))):
             work.progress(f"{activity}: {done / max(1, total):.0%}")
+            blank_cells.update(blanks(batch, style.format))
             if (done := done + len(batch)) == total and len(batch):
-                warnings[:] = unsupported(batch, style.format)
+                warnings[:] = [*unsupported(batch, style.format), *merged_blanks(blank_cells)]
             yield batch
         work.progress()
 

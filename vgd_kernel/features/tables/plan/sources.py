@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Sequence
+from copy import copy
 from dataclasses import replace
 from pathlib import Path
 
@@ -44,7 +45,8 @@ def plan_source(
         NotScannedError: The reader has to read them; it also reports what is wrong with them.
     """
     try:
-        files = [File.of(source) for source in local_sources(name, options.guard)]
+        sources = local_sources(name, options.guard)
+        files = [File.of(source) for source in sources]
         if [file.path for file in files] != [path.resolve() for path in paths]:
             raise ChangedError(name)
         for file in files:
@@ -52,6 +54,8 @@ def plan_source(
         scan = _scan(files, format, options, work)
         if scan.reading.warnings and format == "parquet":
             raise NotScannedError("Some rows or cells are irregular.")
+        scan = replace(scan, reading=copy(scan.reading))  # the original is cached
+        scan.reading.warnings = [*sources[0].warnings, *scan.reading.warnings]
         frame, scan = _with_constants(scan, files, options)
         query = lowering.scan(frame, scan.reading.frame, scan.rows)
     except lowering.NotLowered as reason:

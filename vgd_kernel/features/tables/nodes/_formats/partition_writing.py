@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import (
     folder_name,
+    is_partitioned,
     typed_values,
     value_text,
 )
@@ -50,7 +51,8 @@ def write_partitions(
     warnings: list[str] = []
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        old = set(filter(_is_table, partition_files(folder, options.guard)))
+        tables = filter(_is_table, partition_files(folder, options.guard))
+        old = {x for x in tables if is_partitioned(str(x.relative_to(folder)))}
         for parent in sorted({x.parent.relative_to(folder) for x in old if style.appends}):
             keys = [part.partition("=")[0] for part in parent.parts if "=" in part]
             if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:

@@ -94,11 +94,14 @@ def _sheets(source: Source, options: Options) -> list[Part]:
     with _naming(source):
         if options.sheet != "*" or format_of(source, options) != "excel":
             return []
-        names, every = filled_sheets(source.path)
+        names, hidden, every = filled_sheets(source.path)
     sheets = [replace(source, sheet=name) for name in names or every[:1]]
     parts = [(sheet, _read(sheet, options)) for sheet in sheets]
-    if skipped := [name for name in every if name not in names]:
-        parts[0][1].notes.append(f"Empty or hidden sheets were skipped: {listed(skipped)}.")
+    if empty := [name for name in every if name not in names + hidden]:
+        parts[0][1].notes.append(f"Empty sheets were skipped: {listed(empty)}.")
+    if hidden:
+        advice = 'To read one, enter its name in "Sheet or table".'
+        parts[0][1].warnings.append(f"Hidden sheets were skipped: {listed(hidden)}. {advice}")
     taken = dict.fromkeys(name for _, part in parts for name in part.frame.columns)
     column = unique_names([*taken, "sheet"])[-1]
     return [
@@ -208,6 +211,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     Raises:
         FieldError: They have different columns, or lack one whose type is set.
     """
+    parts = [each for each in parts if each[1].frame.shape != (0, 0)] or parts[:1]
     first, combined = parts[0][0], replace(parts[0][1], notes=[], warnings=[], files=[])
     names = list(parts[0][1].frame.columns)
     spellings = {_folded(name): name for name in names}
@@ -237,13 +241,14 @@ def joined(parts: list[Part], options: Options) -> Reading:
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}
     for at, name in enumerate(options.types):
-        if name not in combined.frame.columns:
+        if name not in combined.frame.columns and names:
             raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
     notes = [(source.label, part.notes) for source, part in parts]
     combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += _mixed_notations(parts)
+    combined.warnings[:0] = first.warnings
     for name in combined.frame.columns[combined.frame.dtypes == "object"] if frames[1:] else ():
         columns = [frame[name] for frame in frames if name in frame]
         combined.warnings += type_warnings(name, columns, combined.frame[name].dtype)

@@ -45,6 +45,9 @@ from vgd_kernel.features.tables.nodes._formats.workbooks import choose
 from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
+_ROW_KEYS = {"data", "items", "results", "result", "records", "rows", "value", "hits", "features"}
+"""An empty list under these keys is a table without rows, and not a cell."""
+
 _DECLARED = {
     "INTERVAL": pa.duration("us"), "INT": pa.int64(), "BOOL": pa.int64(), "BLOB": pa.binary(),
     **dict.fromkeys(("REAL", "FLOA", "DOUB", "DECIMAL", "NUMERIC"), pa.float64()),
@@ -145,16 +148,13 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
             names = [text_of(name) for name in value["columns"]]
             names = unique_names(names + [""] * (max(map(len, rows), default=0) - len(names)))
             value = [dict(zip(names, row, strict=False)) for row in rows]
-    if isinstance(value, dict) and (tables := dict(_tables(value))):
-        reading.sheets = list(tables)
-        longest = max(tables, key=lambda key: len(tables[key][1]))
-        key = choose(options.sheet, reading.sheets, "list") if options.sheet else longest
-        reading.guesses["sheet"] = key
-        reading.notes.append(f"The rows were read from {quoted(key)}.")
-        reading.arguments["keys"], value = tables[key]
-    if isinstance(value, dict):
-        value = _rows_of(value, reading)
-    if not isinstance(value, list) or not value:
+    if isinstance(value, dict) and value:
+        value = _chosen_rows(value, options, reading)
+    if value == []:
+        reading.irregularity = "it has no rows"
+        reading.warnings.append("The list of rows is empty, so it has no columns either.")
+        return Cells([], ())
+    if not isinstance(value, list):
         raise TableError(f"it contains {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
     if all(isinstance(row, dict) for row in value):
         return _of_objects(value, range(1, len(value) + 1), options)
@@ -167,10 +167,35 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     raise TableError(f"item {at + 1} of its list is {quoted(value[at])}; expected {_SHAPES}.")
 
 
+def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> list[Any]:
+    """Return the list that is set, else the longest, else the rows of the object itself."""
+    tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
+    likely = [key for key, (path, rows) in tables.items() if rows or _ROW_KEYS.issuperset(path)]
+    reading.sheets = list(tables)
+    if not likely and options.sheet not in tables:
+        rows = _rows_of(value, reading)
+        if rows == [value] and tables:
+            reading.warnings.append(
+                f"The object was read as one row. If the empty list {listed(reading.sheets)} is "
+                'the table, enter its name in "Sheet or table".'
+            )
+        return rows
+    longest = max(likely, key=lambda key: len(tables[key][1]), default="")
+    key = choose(options.sheet, reading.sheets, "list") if options.sheet else longest
+    reading.guesses["sheet"], text = key, f"The rows were read from {quoted(key)}"
+    if likely[1:] and not options.sheet:
+        others = listed([each for each in likely if each != key])
+        reading.warnings.append(f'{text}, and not from {others}. Choose one in "Sheet or table".')
+    else:
+        reading.notes.append(f"{text}.")
+    reading.arguments["keys"], rows = tables[key]
+    return rows
+
+
 def _tables(value: Mapping[str, Any], above: tuple[str, ...] = ()) -> Iterator[tuple[str, Any]]:
     """Yield the lists of objects nested in an object, as in API responses."""
     for key, item in value.items():
-        if isinstance(item, list) and item and isinstance(item[0], dict):
+        if isinstance(item, list) and (not item or isinstance(item[0], dict)):
             yield ".".join((*above, key)), ((*above, key), item)
         elif isinstance(item, dict) and len(above) < 3:
             yield from _tables(item, (*above, key))
@@ -194,7 +219,7 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
                 "must have the same length."
             )
         return [dict(zip(value, row, strict=True)) for row in zip(*items, strict=True)]
-    return [value] if value else []
+    return [value]
 
 
 def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int], options: Options) -> Cells:

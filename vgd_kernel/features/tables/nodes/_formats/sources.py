@@ -47,6 +47,10 @@ MAX_BYTES = 4 * 2**30
 MAX_FILES = 10_000
 TIMEOUT_S = 60
 
+_DELTA_LAKE = (
+    "The folder is a Delta Lake table, whose log is not read, so the rows may include deleted and "
+    "replaced ones. Export the table to plain Parquet first."
+)
 _CHUNK_BYTES = 2**20
 _PACKED = {b"\x1f\x8b\x08": gzip.open, b"BZh91AY": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _PACKED_SUFFIX = re.compile(r"(?i)\.(gz|bz2|xz|zip)$")
@@ -63,6 +67,7 @@ class Source:
         origin: Its path or URL, as passed to pandas.
         constants: The columns that its folders or the name of its sheet stand for.
         sheet: The sheet to read, if all are read.
+        warnings: About the files that were skipped beside it.
     """
 
     name: str
@@ -70,6 +75,7 @@ class Source:
     origin: str
     constants: Constants = ()
     sheet: str = ""
+    warnings: tuple[str, ...] = ()
 
     @property
     def label(self) -> str:
@@ -123,12 +129,14 @@ def local_files(location: str, guard: Guard) -> list[Path]:
 def local_sources(location: str, guard: Guard) -> list[Source]:
     """Return what `local_files` does, with the names and partitions of the files."""
     base = path = Path(location).expanduser()
+    warnings: tuple[str, ...] = ()
     guard.check_path(path)
     if path.is_file():
         return [Source(path.name, path, location)]
     if path.is_dir():
-        names = _tables(str(each) for each in path.iterdir() if each.is_file())
-        names = names or _tables(map(str, partition_files(path, guard)))
+        top_level = (str(each) for each in path.iterdir() if each.is_file())
+        names, warnings = _folder_tables(path, top_level, map(str, partition_files(path, guard)))
+        warnings += (_DELTA_LAKE,) * (path / "_delta_log").is_dir()
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
@@ -146,7 +154,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         guard.check_path(name)
     described = _described([relative_path(name, base) for name in names])
     return [
-        Source(label, Path(name), name, constants)
+        Source(label, Path(name), name, constants, warnings=warnings)
         for name, (label, constants) in zip(names, described, strict=True)
     ]
 
@@ -155,9 +163,24 @@ def partition_files(folder: Path, guard: Guard) -> Iterator[Path]:
     """Yield the files in and below the partitions of a folder."""
     for partition in folder.glob("*=*/"):
         guard.check_path(partition)
-        for file in partition.rglob("*"):
-            if file.is_file() and is_partitioned(str(file.relative_to(folder))):
-                yield file
+        yield from filter(Path.is_file, partition.rglob("*"))
+
+
+def _folder_tables(
+    folder: Path | str, top_level: Iterable[str], inner: Iterable[str]
+) -> tuple[list[str], tuple[str, ...]]:
+    """Return the tables in a folder's partitions, or else its own; and warnings."""
+    own, relatives = _tables(top_level), {name: relative_path(name, folder) for name in inner}
+    names = _tables(name for name in relatives if is_partitioned(relatives[name]))
+    strays = [PurePath(name).name for name in own if suffix_of(name) != ".txt"]
+    unread = (PurePath(relatives[name]).as_posix() for name in relatives.keys() - names)
+    strays += sorted(each for each in unread if not re.search(r"/[._]|\.(md|txt)$", each))
+    if not (names and strays):
+        return names or own, ()
+    return names, (
+        f"The folder has partitions, and only their tables were read. Skipped: {listed(strays)}. "
+        "To choose the files, use a pattern such as folder/**/*.parquet or folder/*.csv.",
+    )
 
 
 def _described(relatives: list[str]) -> list[tuple[str, Constants]]:
@@ -262,7 +285,8 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
     shown = without_secrets(url)
     try:
         system, path = file_system(url, protocol, options)
-        if not (names := _remote_names(system, path)):
+        names, warnings = _remote_names(system, path)
+        if not names:
             raise FileNotFoundError(path)
         base = re.sub(r"[^/]*[*?[].*", "", path) if names != [path] else posixpath.dirname(path)
         described = _described([relative_path(name, base or ".") for name in names])
@@ -270,7 +294,7 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
             with system.open(name, "rb") as file:
                 origin = system.unstrip_protocol(name)
                 source = _saved(label, origin, _chunks(file), scratch, options)
-            yield replace(source, constants=constants)
+            yield replace(source, constants=constants, warnings=warnings)
     except (TableError, SandboxError):
         raise
     except FileNotFoundError:
@@ -281,25 +305,26 @@ def _remote(url: str, protocol: str, scratch: Path, options: Options) -> Iterato
         ) from error
 
 
-def _remote_names(system: Any, path: str) -> list[str]:
+def _remote_names(system: Any, path: str) -> tuple[list[str], tuple[str, ...]]:
     """Return the files as `local_sources` does: a name is a pattern only if no file has it."""
     if not glob.has_magic(path) or system.isfile(path) or system.isdir(path):
         is_folder = system.info(path)["type"] == "directory"
         if not is_folder:
-            return [path]
-        return _tables(system.find(path, maxdepth=1)) or _tables(
-            name for name in system.find(path) if is_partitioned(relative_path(name, path))
-        )
+            return [path], ()
+        folders = [x for x in system.ls(path, detail=False) if "=" in PurePosixPath(x).name]
+        inner = (name for folder in folders for name in system.find(folder) if name != folder)
+        return _folder_tables(path, system.find(path, maxdepth=1), inner)
     parents = filter(glob.has_magic, map(str, PurePosixPath(path).parents))
     base = next(filter(system.isdir, parents), "")
     matches = system.glob(glob.escape(base) + path.removeprefix(base), detail=True)
-    return _in_order(
+    names = _in_order(
         name
         for name, info in matches.items()
         if info["type"] != "directory"
         and not name.endswith("/")  # the empty object with which S3's console creates a folder
         and name.count("/.") <= path.count("/.")  # wildcards skip hidden folders
     )
+    return names, ()
 
 
 def _chunks(file: IO[bytes] | Any) -> Iterator[bytes]:

@@ -60,14 +60,16 @@ def _opened(path: Path) -> Iterator[tuple[Any, list[str]]]:
         ) from None
 
 
-def filled_sheets(path: Path) -> tuple[list[str], list[str]]:
-    """Return the visible sheets that have cells, and all sheets.
+def filled_sheets(path: Path) -> tuple[list[str], list[str], list[str]]:
+    """Return the visible and the hidden sheets that have cells, and all sheets.
 
     Raises:
         TableError: It is no workbook.
     """
     with _opened(path) as (book, shown):
-        return [name for name in shown if book.get_sheet_by_name(name).height], book.sheet_names
+        filled = [name for name in book.sheet_names if book.get_sheet_by_name(name).height]
+        hidden = [name for name in filled if name not in shown]
+        return [name for name in filled if name in shown], hidden, book.sheet_names
 
 
 def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
@@ -84,8 +86,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
             raise TableError(f"the sheet has more than {MAX_CELLS:,} cells. Save it as CSV.")
         rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
     reading.guesses["sheet"] = reading.arguments["sheet_name"] = sheet.name
-    if not options.sheet and len(shown) > 1:
-        others = [name for name in shown if name != sheet.name]
+    if not options.sheet and reading.sheets[1:]:
+        others = [x + " (hidden)" * (x not in shown) for x in reading.sheets if x != sheet.name]
         reading.notes.append(
             f"Sheet {quoted(sheet.name)} was read. Other sheets: {listed(others)}."
         )

@@ -62,7 +62,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
 )
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
-from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
+from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
@@ -138,6 +138,7 @@ def write(
         )
     _refuse_mixed(frame, style, shown)
     lost += unsupported(frame, style.format)
+    lost += merged_blanks(set(blanks(frame, style.format)))
     if style.format == "parquet" and not style.appends:
         frames = frame.loc[:, frame.dtypes == "object"].items()
         if names := [str(name) for name, column in frames if not column.count()]:
@@ -196,6 +197,22 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
             )
+
+
+def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | None]]:
+    """Yield each column with "" and with None if it has them, in formats that write both alike."""
+    for name, column in frame.items() if format in ("csv", "excel") else ():
+        if column.dtype.kind in "OU" and kind_of(column) == "text":
+            yield from [(str(name), None)] * column.hasnans
+            yield from [(str(name), "")] * bool(column.isin([""]).any())
+
+
+def merged_blanks(cells: set[tuple[str, str | None]]) -> list[str]:
+    """Return the warning about the columns that have both kinds of `blanks`."""
+    names = sorted(name for name, cell in cells if cell is None and (name, "") in cells)
+    advice = "To keep them apart, fill the empty cells in a formula, or use Parquet."
+    text = f"Empty strings and empty cells in {listed(names)} were written alike. {advice}"
+    return [text] if names else []
 
 
 def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
