@@ -9,13 +9,13 @@ from __future__ import annotations
 import datetime
 import math
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Table, is_code_name, kind_of, literal
+from vgd_kernel.features.tables.nodes._table import Table, is_code_name, kind_of, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
@@ -95,6 +95,14 @@ def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> lis
     ]
 
 
+def zone_warning(names: Iterable[str]) -> str:
+    """Return the warning about comparing times that have a zone with times that have none."""
+    return (
+        f"Times with and without a time zone ({quoted(dict.fromkeys(names))}) are compared by "
+        'their clock times. If those without one are UTC, set that zone with "dates and text".'
+    )
+
+
 def is_arrow_decimal(table: Table, name: str) -> bool:
     """Return whether a column has Arrow's decimal type of up to 38 digits."""
     return table.frame is not None and table.frame[name].dtype.name.startswith("decimal128")
@@ -169,6 +177,13 @@ def texts(table: Table, name: str) -> str:
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
     is_plain |= functions()["is_strings"](table.frame[name])
     return f'{code}.astype("string")' if is_plain else f"spell_cells({code})"
+
+
+def has_lists(table: Table, name: str) -> bool:
+    """Return whether any cell of a column is a list."""
+    if table.frame is None or (column := table.frame[name]).dtype != object:
+        return table.frame is not None and bool(re.match(r"\w*list<|map<", column.dtype.name))
+    return any(type(cell).__name__ in ("list", "tuple", "ndarray") for cell in column)
 
 
 def is_free_text(table: Table, name: str) -> bool:

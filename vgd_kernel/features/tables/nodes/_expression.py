@@ -174,7 +174,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
             scope.table.warn(f"{subject} is rounded to about 15 digits in ^ and //. {advice}")
     if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
         code = f"decimal_remainder({scope.decimals(left)}, {scope.decimals(right)})"
-        return Value(code, "number")
+        return Value(code, "number", is_decimal=True)
     return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
 
 
@@ -337,6 +337,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if right.constant is None and sign in ("==", "!="):
         empty = is_empty(scope, [left])
         return empty if sign == "==" else operate(scope, "not", [empty])
+    if any(map(scope.is_clock, (left, right))):
+        left, right = scope.to("duration", left), scope.to("duration", right)
     if left.kind == right.kind == "boolean" and not right.is_single:
         left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if left.kind == "boolean" and left.column is not None and right.kind in ("boolean", "text"):
@@ -398,6 +400,7 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         if item.constant is UNDEFINED:
             advice = 'Use only constants in a list. To compare with columns, use "=" and "or".'
             raise scope.wrong("The list contains a calculated value", advice, item.span)
+    value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
     is_boolean = value.kind == "boolean" and value.column is not None
     if not is_boolean and _needs_all_digits(scope, value, *filled):

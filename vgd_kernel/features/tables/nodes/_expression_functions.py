@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
 from vgd_kernel.features.tables.nodes._columns import cells as named_cells
+from vgd_kernel.features.tables.nodes._columns import has_lists
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -116,6 +117,10 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):
             first, is_decimal = Value(f"as_decimals({scope.decimals(first)})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
+        elif name == "length" and first.column and has_lists(scope.table, first.column):
+            first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
+        elif name == "hour" and scope.is_clock(first):
+            first = Value(f"(pd.Timestamp(0) + {scope.to('duration', first).code})", "date")
         elif name == "rank" and first.is_decimal:
             first = Value(scope.decimals(first), "number")
         elif name in (*_GROWING, "sqrt", "exp", "log", "log10"):  # of int8, NumPy's are float16
@@ -187,7 +192,7 @@ def _fixed(scope: Scope, role: str, value: Value) -> str:
 
 def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
     condition = scope.series(scope.to("boolean", arguments[0])).code
-    then, otherwise = arguments[1:]
+    then, otherwise = (scope.clock_time(each, arguments[1:]) for each in arguments[1:])
     if "other" in (then.kind, otherwise.kind) and not _has_string(then, otherwise):
         cells = ", ".join(scope.series(value).code for value in (then, otherwise))
         return Value(f"choose_cells({condition}, {cells})", "other")
@@ -247,6 +252,7 @@ def _mixable(scope: Scope, *values: Value) -> list[Value]:
 
 
 def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
+    arguments = [scope.clock_time(each, arguments) for each in arguments]
     if any(value.kind == "other" for value in arguments) and not _has_string(*arguments):
         rest = _coalesce(scope, arguments[1:]) if arguments[2:] else arguments[1]
         return _if(scope, [is_empty(scope, arguments), rest, arguments[0]])
@@ -425,7 +431,8 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("lower(text)", "Converts to lowercase.", "text", "{0}.str.lower()"),
     _F("upper(text)", "Converts to uppercase.", "text", "{0}.str.upper()"),
     _F("trim(text)", "Removes leading and trailing spaces.", "text", "{0}.str.strip()"),
-    _F("length(text)", "The number of characters.", "number", "keep_integers({0}.str.len())"),
+    _F("length(text)", "The number of characters, or of list items.", "number",
+       "keep_integers({0}.str.len())"),
     _F("left(text, count)", "The first characters.", "text", "{0}.str.slice(0, {1})"),
     _F("right(text, count)", "The last characters.", "text", "{0}.str.slice(-{1})"),
     _F("substring(text, start, count)", "Extracts a substring; positions start at 1.", "text",

@@ -156,8 +156,20 @@ class Scope:
             return False
         return _columns.looks_like_numbers(self.table, value.column)
 
+    def is_clock(self, value: Value) -> bool:
+        """Return whether a value holds times of day, which calculate as durations from midnight."""
+        import pandas as pd
+
+        if value.kind != "other" or (frame := self.table.frame) is None:
+            return False
+        cells = evaluate(self.series(value).code, {self.table.name: frame})
+        is_typed = cells.dtype.name.startswith(("time32", "time64"))
+        return is_typed or pd.api.types.infer_dtype(cells) == "time"
+
     def as_time(self, value: Value) -> Value:
         """Return a text column of dates or durations as these, and any other value as it is."""
+        if self.is_clock(value):
+            return self._duration(value)
         if value.kind != "text" or value.column is None or self.table.frame is None:
             return value
         kind = functions()["order_kind"](self.table.frame[value.column])
@@ -253,6 +265,9 @@ class Scope:
             if value.column is not None:
                 advice = _ADVICE["duration"]
                 _columns.converted(self.table, value.column, code, "duration", advice, self.field)
+        elif self.is_clock(value):
+            code = f"pd.to_timedelta(spell_cells({self.series(value).code}))"
+            return Value(code, "duration", span=value.span)
         elif value.kind in ("duration", "unknown"):
             code, frame = f"pd.to_timedelta({value.code})", self.table.frame
             if frame is not None and value.column and "pyarrow" in frame[value.column].dtype.name:
@@ -295,18 +310,19 @@ class Scope:
         """
         kind = common_kind(values)
         if kind in ("other", "unknown"):
-            return [self._clock_time(value, values) for value in values]
+            return list(values)
         same = [self.to(kind, value) for value in values]
         if len({value.has_zone for value in same}) > 1:  # then both are read off the wall clock
+            if any(not (x.has_zone or x.is_single or x.is_day) for x in same):
+                columns = () if self.table.frame is None else self.table.frame.columns
+                names = (x for x in columns for each in same if self.table.column(x) in each.code)
+                self.table.warn(_columns.zone_warning(names))
             same = [self._without_zone(value) for value in same]
         return same
 
-    def _clock_time(self, value: Value, others: Sequence[Value]) -> Value:
+    def clock_time(self, value: Value, others: Sequence[Value]) -> Value:
         """Return text such as 8:30 as a time of day, if it meets a column of those."""
-        frame, names = self.table.frame, [each.column for each in others if each.column]
-        if frame is None or not re.fullmatch(_CLOCK_TIME, str(value.constant)):
-            return value
-        if not any(frame[name].dtype.name.startswith(("time32", "time64")) for name in names):
+        if not (re.fullmatch(_CLOCK_TIME, str(value.constant)) and any(map(self.is_clock, others))):
             return value
         code = f"pd.Timestamp({literal(f'1970-01-01 {value.constant}')}).time()"
         return Value(code, "other", is_single=True, span=value.span)

@@ -116,7 +116,7 @@ class AddColumn(TableStep):
         has_scale = any(literal(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
         yield table.assign({name: code})
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
-        if is_loose and "decimal_math" in code:
+        if is_loose and ("decimal_math" in code or "decimal_remainder" in code):
             table.warn(
                 f'Column "{name}" is calculated from decimals and floats, or has over 38 digits, '
                 "so it has no fixed number of places, and files may get different types. Use "

@@ -148,9 +148,9 @@ class Cleaning(Item):
         value = _cell(table, name, self.value, f"{field}.value")
         is_fill = self.action == "fill"
         new = _cell(table, name, self.to, f"{field}.to") if self.to and not is_fill else None
-        if value.kind == table.kind(name) and _is_calculated(table, name):
-            scope = Scope(table, f"{field}.columns")
-            column = scope.column(name, None)
+        scope = Scope(table, f"{field}.columns")
+        column = scope.column(name, None)
+        if (value.kind == column.kind and _is_calculated(table, name)) or scope.is_clock(column):
             if is_fill:
                 return scope.stored(call(scope, "coalesce", [column, value], None))
             if value.kind == "date":  # a moment, and not all hours of its day
@@ -176,7 +176,10 @@ class Cleaning(Item):
             return f"fill_groups({code}, {table}[{literal(keys)}], {literal(method)})"
         if self.action == "interpolate":
             return f'float_math({code}.interpolate(limit_area="inside"), "*", 1)'
-        return f"{code}.{method}()" if is_copy else f"{code}.fillna(column_{method}({code}))"
+        fill = f"column_{method}({code})"
+        if table.frame is not None and (own := table.frame[name].dtype.name).lower() == "float32":
+            fill = f"pd.Series({fill}, index={table}.index, dtype={literal(own)})"
+        return f"{code}.{method}()" if is_copy else f"{code}.fillna({fill})"
 
     def _number(self, table: Table, name: str, field: str) -> str:
         if table.kind(name) != "text" and table.frame is not None:

@@ -10,7 +10,7 @@ from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import parsed_dates, texts
+from vgd_kernel.features.tables.nodes._columns import has_lists, parsed_dates, texts
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
@@ -61,12 +61,13 @@ _UNAMBIGUOUS = (
 
 
 class DatesAndTexts(TableStep):
-    """Transforms a date or text column, in place or into a new column.
+    r"""Transforms a date or text column, in place or into a new column.
 
     - **Dates**: parse dates from text, extract a part such as the year or weekday, round down to
       the start of a week or month (for grouping), add months, format as text, or convert the zone
     - **Text**: change the case, trim, count characters, replace text, split and keep one part,
-      split into one row per trimmed part or list element, extract with a regex, or pad with zeros
+      split into one row per trimmed part (`\n` splits lines) or list element, extract with a
+      regex, or pad with zeros
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.
@@ -179,9 +180,10 @@ class DatesAndTexts(TableStep):
                 '"10,20" was read as one number, set the column type to text in "read table".'
             )
         if self.action == "rows":
-            source = f"{texts(table, self.column)}, {literal(self.separator)}"
-            source = table.column(self.column) if _has_lists(table, self.column) else source
-            yield f"split_rows({table}, {literal(target)}, {source})"
+            is_list = has_lists(table, self.column)
+            source = table.column(self.column) if is_list else texts(table, self.column)
+            separator = {r"\n": "\n", r"\t": "\t"}.get(self.separator, self.separator)
+            yield f"split_rows({table}, {literal(target)}, {source}, {literal(separator)})"
             return
         if self.action == "read":
             code = read_dates(table, self.column, self.order, self.format)
@@ -311,12 +313,6 @@ def _guess(table: Table, name: str, order: Order) -> str:
                 field="order",
             )
     return best
-
-
-def _has_lists(table: Table, name: str) -> bool:
-    if table.frame is None or (column := table.frame[name]).dtype != object:
-        return table.frame is not None and bool(re.match(r"\w*list<|map<", column.dtype.name))
-    return {type(cell).__name__ for cell in column.dropna()} in ({"list"}, {"ndarray"})
 
 
 def _time_format(text: str) -> str:

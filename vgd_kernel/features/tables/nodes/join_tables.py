@@ -14,7 +14,9 @@ from vgd_kernel.features.tables.nodes._columns import (
     read_duration,
     read_number,
     type_warnings,
+    zone_warning,
 )
+from vgd_kernel.features.tables.nodes._expression_values import Scope
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._planning import hold
@@ -408,11 +410,13 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
         return
     first, second = left.frame[name], right.frame[other]
     kinds = {left.kind(name), right.kind(other)}
-    if len(kinds) == 1 or not first.count() or not second.count():
+    if (len(kinds) == 1 and kinds != {"date"}) or not first.count() or not second.count():
         return
-    if kinds == {"date", "text"}:
-        dates(left, name, "keys")  # reports invalid dates
-        dates(right, other, "keys")
+    if kinds in ({"date"}, {"date", "text"}):  # the conversion reports invalid dates
+        scopes = (Scope(left, "keys"), name), (Scope(right, "keys"), other)
+        sides = [scope.to("date", scope.column(key, None)) for scope, key in scopes]
+        if sides[0].has_zone != sides[1].has_zone and not any(side.is_day for side in sides):
+            left.warn(zone_warning((name, other)))
     elif kinds != {"number", "text"} or not all(
         functions()["parse_numbers"](side.drop_duplicates().astype(object)).count()
         for side in (first, second)

@@ -15,7 +15,9 @@ from vgd_kernel.features.tables.nodes._helpers.decimals import (
     common_digits,
     decimal_digits,
     decimal_floats,
+    from_unscaled,
     is_arrow_decimal,
+    unscaled,
 )
 from vgd_kernel.features.tables.nodes._helpers.noise import float_formula
 
@@ -115,14 +117,17 @@ def float_divmod(left: Any, sign: str, right: Any) -> Any:
 
 
 def decimal_remainder(left: Any, right: Any) -> Any:
-    """Return % of decimals as floats; those that are too long for floats are divided exactly."""
-    first, second = decimal_floats(left), decimal_floats(right)
-    result = float_divmod(first, "%", second)
-    is_long = ((first.abs() >= 1e10) & result.notna()).to_numpy()
+    """Return the exact % of two columns; it has the sign of the divisor, and is empty for 0."""
+    digits = common_digits(left, right)
+    if decimal_digits(left) and decimal_digits(right):
+        (a, a_size), (b, b_size) = (unscaled(each, digits[1]) for each in (left, right))
+        if max(a_size, b_size) < 2**63:
+            is_empty = left.isna().to_numpy() | (b == 0)
+            return from_unscaled(a % np.where(is_empty, 1, b), digits, is_empty, left.index)
+    pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
     with decimal.localcontext(prec=100):
-        pairs = zip(decimal_objects(left[is_long]), decimal_objects(right[is_long]), strict=True)
-        result[is_long] = np.array([(a % b + b) % b for a, b in pairs], "float64")
-    return result
+        cells = [None if a is None or not b else (a % b + b) % b for a, b in pairs]
+    return as_decimals(pd.Series(cells, left.index, object), digits)
 
 
 def integer_divisor(values: Any, has_gaps: bool = False) -> Any:

@@ -98,10 +98,10 @@ def is_nested(values: Any) -> bool:
     return bool(getattr(getattr(values.dtype, "pyarrow_dtype", None), "num_fields", 0))
 
 
-def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) -> Any:
+def split_rows(table: Any, name: str, cells: Any, separator: str = "") -> Any:
     """Repeat each row for each part of its text, or of its list. An empty cell keeps its row."""
-    cells, is_text = cells.reset_index(drop=True), separator is not None
-    if not is_text and is_nested(cells):
+    cells = cells.reset_index(drop=True)
+    if is_nested(cells):
         import pyarrow as pa
 
         lists = pa.chunked_array(pa.array(cells)).combine_chunks()
@@ -112,7 +112,15 @@ def split_rows(table: Any, name: str, cells: Any, separator: str | None = None) 
         has_item = sizes[sources] > 0
         items = lists.flatten().take(pa.array(has_item.cumsum() - 1, mask=~has_item))
         return rows.reset_index(drop=True).assign(**{name: from_arrow(pa.table({"": items}))[""]})
-    parts = (cells.str.split(separator or None, regex=False) if is_text else cells).explode()
+
+    def items_of(cell: Any) -> Any:  # JSON may have text in one row and a list in the next
+        if isinstance(cell, str):
+            return [part.strip() for part in cell.split(separator or None)]
+        return [cell] if isinstance(cell, dict) else cell
+
+    is_text = cells.dtype != object
+    lists = cells.str.split(separator or None, regex=False) if is_text else cells.map(items_of)
+    parts = lists.explode()
     rows = table.take(parts.index).reset_index(drop=True)
     if is_text:
         rows[name] = as_strings(parts).str.strip().array

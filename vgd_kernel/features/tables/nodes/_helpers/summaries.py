@@ -34,8 +34,9 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
         return grouped.cumsum() if running else grouped.sum()
 
     kind = values.dtype.kind
-    if kind in "iu" and values.dtype.itemsize < 8:  # pandas widens only if a sum needs it
-        values = values.astype("int64" if isinstance(values.dtype, np.dtype) else "Int64")
+    if kind in "iuf" and values.dtype.itemsize < 8:  # pandas widens only if a sum overflows
+        wide = "Float64" if kind == "f" else "Int64"
+        values = values.astype(wide.lower() if isinstance(values.dtype, np.dtype) else wide)
     if kind == "f":
         totals = add(values)
         if running and (values.abs() == np.inf).any():  # pandas continues with NaN
@@ -76,7 +77,7 @@ def group_means(values: Any, groups: Any) -> Any:
     if is_arrow_decimal(values):
         counts = grouped.count().astype("int64")
         return float_math(decimal_floats(add_up(values, groups)), "/", counts)
-    if values.dtype not in ("float64", "Float64"):
+    if values.dtype not in ("float64", "Float64", "float32", "Float32"):
         return grouped.mean()
     return float_math(add_up(values, groups), "/", grouped.count())
 
@@ -170,6 +171,7 @@ def fill_groups(values: Any, keys: Any, method: str) -> Any:
         return float_math(grouped.transform(pd.Series.interpolate, limit_area="inside"), "*", 1)
     fills = group_means(values, groups) if method == "mean" else grouped.median()
     fills = float_math(fills, "*", 1) if fills.dtype.kind == "f" else fills
+    fills = fills.astype(values.dtype) if values.dtype.kind == "f" else fills
     return values.where(values.notna(), fills.take(groups).array) if values.hasnans else values
 
 
