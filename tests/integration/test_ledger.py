@@ -231,13 +231,18 @@ class Plant:
             return file.execute("SELECT n, total FROM r ORDER BY rowid").fetchall()
         return []
 
-    async def missing(self):
-        """Return for each table the numbers that are neither there nor dead letters."""
+    async def dead_letters(self):
+        """Return the numbers in the dead-letter queue, by node."""
         dead = {node: set() for node in ("meter", *TABLES)}
         for letter in await self.platform.healing.quarantine.messages("plant"):
             assert letter["reason"]
             payload = letter["msg"]["payload"]
             dead[letter["node"]].add(payload if letter["node"] == "meter" else payload["n"])
+        return dead
+
+    async def missing(self):
+        """Return for each table the numbers that are neither there nor dead letters."""
+        dead = await self.dead_letters()
         expected = set(self.owed()) - {n for n in dead["meter"] if n % BAD_EVERY == 0}
         gaps = {t: expected - dead[t] - {n for n, _ in self.rows(t)} for t in TABLES}
         return {table: sorted(numbers) for table, numbers in gaps.items() if numbers}
@@ -249,6 +254,7 @@ class Plant:
         with contextlib.suppress(AssertionError):
             await until(is_complete, every_s=0.3)
         assert await self.missing() == {}, self.platform.deployments.describe("plant")
+        dead = await self.dead_letters()  # a later duplicate of one may be written
         for table in TABLES:
             numbers = [n for n, _ in self.rows(table)]
             firsts = list(dict.fromkeys(numbers))
@@ -256,7 +262,7 @@ class Plant:
                 "%s: %d rows, %d repeats", table, len(numbers), len(numbers) - len(firsts)
             )
             for source in (0, 1):
-                own = [n for n in firsts if n % 2 == source]
+                own = [n for n in firsts if n % 2 == source and n not in dead[table]]
                 assert own == sorted(own), f"the order in {table}"
             assert table != "once" or numbers == firsts
         good = sum(n % BAD_EVERY != 0 for n in self.owed())
