@@ -263,6 +263,17 @@ def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, 
     assert len(read_table(str(tmp_path), Options()).warnings) == 2
 
 
+def test_a_wide_file_of_floats_is_scanned(tmp_path):
+    rows = [[f"c{n}" for n in range(300)], *([f"{n}.5"] * 300 for n in range(1, 100))]
+    (tmp_path / "t.csv").write_text("".join(",".join(row) + "\n" for row in rows))
+    assert is_scanned(tmp_path)
+
+
+@pytest.mark.parametrize("cell", ["\xa0Oslo", "Oslo\u3000", "Oslo\x85", "\u2028Oslo"])
+def test_padding_outside_ascii_is_left_to_the_reader(tmp_path, cell):
+    assert not is_scanned(with_cell(tmp_path, "city", cell))
+
+
 def test_decimals_and_days_are_scanned_unless_a_cell_is_rounded(tmp_path):
     types = {"price": "decimal(5,2)", "day": "day"}
     for cell in ("", "-3", "999.9", "1.005"):

@@ -19,6 +19,7 @@ from typing import Any
 import numpy as np
 import polars as pl
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
@@ -58,6 +59,7 @@ _MARGIN = 1.1
 """If a file has more rows than its first blocks suggest, text columns are read a second time."""
 
 _INTEGER = "0|-?[1-9][0-9]{0,17}"
+_SPACE = r"\pZ\x85"  # in RE2, \s is only ASCII
 _BOOLEAN = "true|false|True|False|TRUE|FALSE"
 _DAY = (
     "(?:(?:1[7-9]|2[01])[0-9]{2}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])"
@@ -287,14 +289,16 @@ def _text(separator: str, alternative: str) -> str:
     """Return the pattern of text on one line, padded only by spaces, with no leading apostrophe."""
     first, inner, last = (
         rf'(?:[^"\x00-\x1f\x{{feff}}{separator}{more}]{alternative})'
-        for more in (r"\s'", "", r"\s")
+        for more in (f"{_SPACE}'", "", _SPACE)
     )
     return f" *{first}(?:{inner}*{last})? *"
 
 
 def _has(data: bytes, pattern: str) -> bool:
-    """Search with polars, whose regular expressions take linear time."""
-    return bool(pl.Series([data]).cast(pl.String).str.contains(pattern).item())
+    """Search with RE2, which takes linear time; raise ArrowInvalid unless the data is UTF-8."""
+    buffers = [None, pa.py_buffer(np.array([0, len(data)], np.int64)), pa.py_buffer(data)]
+    (text := pa.Array.from_buffers(pa.large_string(), 1, buffers)).validate(full=True)
+    return bool(pc.match_substring_regex(text, pattern)[0].as_py())
 
 
 def _blocks(path: Path, start: int) -> Iterator[bytes]:
