@@ -65,7 +65,7 @@ printf 'ARGUMENT = "%s"\nEXTRAS = "%s"\n' "$argument" "$extras" >"$packages/_vgd
 small_install trimming remove_tests_and_sources "$packages"
 rm -f $venv/.lock
 if [ "$kind" = worker ]; then
-  rm -r $venv/share "$packages"/vgd_kernel/notebook/static/{extras,widget}.*
+  rm -r $venv/share "$packages"/vgd_kernel/notebook/static/{extras,panels,widget}.*
   small_install trimming strip_libraries "$packages"
 fi
 ln -sf "/usr/bin/$interpreter" $venv/bin/python
@@ -79,6 +79,7 @@ mv $venv $root/opt/
 if [ "$bytecode" = yes ]; then
   unused='/(lib2to3|pydoc_data|pydantic/v1|semconv/_incubating)/'
   [ "$kind" != worker ] || unused+='|/(dask/(array|dataframe)|distributed/dashboard|vgd_server|hub/web_service)/'
+  [ "$kind" != worker ] || unused+='|/vgd_kernel/(testing|features/(assistants|backup|kubernetes)|.*(notebook|routes))/'
   python3 -W ignore -m compileall -qq -j 0 --invalidation-mode unchecked-hash -s $root -p / -x "$unused" \
     "$root/usr/lib/$interpreter" "$root$packages" || true
 fi
