@@ -167,7 +167,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     raise TableError(f"item {at + 1} of its list is {quoted(value[at])}; expected {_SHAPES}.")
 
 
-def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> list[Any]:
+def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> Any:
     """Return the list that is set, else the longest, else the rows of the object itself."""
     tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
     likely = [key for key, (path, rows) in tables.items() if rows or _ROW_KEYS.issuperset(path)]
