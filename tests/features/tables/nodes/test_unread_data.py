@@ -105,7 +105,18 @@ def test_the_choice_of_a_json_list_is_never_silent(content, sheet, shape, warnin
 def test_a_delta_lake_table_warns(tmp_path):
     (tmp_path / "_delta_log").mkdir()
     parquet.write_table(pa.table({"v": [1]}), tmp_path / "a.parquet")
-    assert "Delta Lake" in read_table(str(tmp_path), Options()).warnings[0]
+    for location in (tmp_path, tmp_path / "*.parquet"):
+        assert "Delta Lake" in read_table(str(location), Options()).warnings[0]
+
+
+@pytest.mark.parametrize("protocol", ["", "file://"])
+def test_wildcards_skip_the_unfinished_files_of_spark(tmp_path, protocol):
+    for value, folder in enumerate(("done", "_temporary")):
+        (tmp_path / folder).mkdir()
+        parquet.write_table(pa.table({"v": [value]}), tmp_path / folder / "a.parquet")
+    for pattern, values in (("**/*.parquet", [0]), ("_temporary/*.parquet", [1])):
+        reading = read_table(f"{protocol}{tmp_path}/{pattern}", Options())
+        assert reading.frame["v"].tolist() == values
 
 
 def test_an_empty_page_adds_no_rows(tmp_path):

@@ -51,6 +51,7 @@ _DELTA_LAKE = (
     "The folder is a Delta Lake table, whose log is not read, so the rows may include deleted and "
     "replaced ones. Export the table to plain Parquet first."
 )
+_INTERNAL_FOLDERS = ("_temporary", "_delta_log", "_spark_metadata")
 _CHUNK_BYTES = 2**20
 _PACKED = {b"\x1f\x8b\x08": gzip.open, b"BZh91AY": bz2.open, b"\xfd7zXZ\0": lzma.open}
 _PACKED_SUFFIX = re.compile(r"(?i)\.(gz|bz2|xz|zip)$")
@@ -136,7 +137,6 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     if path.is_dir():
         top_level = (str(each) for each in path.iterdir() if each.is_file())
         names, warnings = _folder_tables(path, top_level, map(str, partition_files(path, guard)))
-        warnings += (_DELTA_LAKE,) * (path / "_delta_log").is_dir()
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
@@ -144,7 +144,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         base = next((parent for parent in path.parents if parent.is_dir()), Path())
         pattern = Path(glob.escape(str(base)), path.relative_to(base))
         matches = glob.iglob(str(pattern), recursive=True)  # noqa: PTH207 - the pattern is absolute
-        files = (name for name in matches if Path(name).is_file())
+        files = (x for x in matches if Path(x).is_file() and not _is_internal(x, str(path)))
         names = _in_order(
             name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
         )
@@ -152,6 +152,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
+    warnings += (_DELTA_LAKE,) * (base / "_delta_log").is_dir()
     described = _described([relative_path(name, base) for name in names])
     return [
         Source(label, Path(name), name, constants, warnings=warnings)
@@ -213,6 +214,11 @@ def _tables(names: Iterable[str]) -> list[str]:
         if suffix_of(name) in SUFFIXES and not name.endswith(".flow.json")
     ]
     return [name for name in tables if suffix_of(name) != ".txt"] or tables
+
+
+def _is_internal(name: str, pattern: str) -> bool:
+    """Return whether a wildcard has entered a folder of Spark's unfinished files or of a log."""
+    return any(x in PurePath(name).parts and x not in pattern for x in _INTERNAL_FOLDERS)
 
 
 def _in_order(names: Iterable[str]) -> list[str]:
@@ -323,6 +329,7 @@ def _remote_names(system: Any, path: str) -> tuple[list[str], tuple[str, ...]]:
         if info["type"] != "directory"
         and not name.endswith("/")  # the empty object with which S3's console creates a folder
         and name.count("/.") <= path.count("/.")  # wildcards skip hidden folders
+        and not _is_internal(name, path)
     )
     return names, ()
 
