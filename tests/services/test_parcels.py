@@ -4,13 +4,14 @@ import datetime
 import math
 import threading
 
+import msgpack
 import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.kinds import BigInt, ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.parcels import APART_BYTES, Packer, Unpacker, join
@@ -54,6 +55,7 @@ def travel(*payloads, max_bytes=10**9, arrow=False):
         b"\0", b"x" * APART_BYTES, [{"a": b"y" * APART_BYTES}], UNDEFINED, None, True, 1.5,
         math.inf, 2**80, "ü", "\ud800", (1, {2}), {1: "one"}, DAY,
         datetime.datetime(2026, 1, 1, 12, 0, 0, 1, datetime.UTC), datetime.timedelta(days=1),
+        BigInt(0), BigInt(-128), BigInt(2**80), -(2**71), 2**71,
     ],
     ids=lambda value: type(value).__name__,
 )  # fmt: skip
@@ -195,3 +197,9 @@ def test_a_javascript_map_keeps_its_entries():
     seen.held = [["kitchen", [DAY]]]
     (arrived,) = travel(seen)
     assert (arrived.kind, arrived.held) == ("map", seen.held)
+
+
+def test_an_earlier_release_reads_a_bigint_as_an_integer():
+    (data,) = Packer(lend, 100).pack({"payload": BigInt(-300)})
+    code, digits = msgpack.unpackb(data)["payload"]
+    assert (code, int.from_bytes(digits, "big", signed=True)) == (0, -300)

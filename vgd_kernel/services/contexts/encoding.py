@@ -105,8 +105,6 @@ def extend_javascript(value: Any, nested: Callable[[Any], bytes] = encode_typed)
         parts = ["array", len(value), value.properties()]
     elif isinstance(value, ErrorValue):
         parts = ["error", dict(value)]
-    elif isinstance(value, BigInt):
-        parts = ["bigint", int(value)]
     else:
         return extend(value, nested)
     return msgpack.ExtType(_JAVASCRIPT, nested(parts))
@@ -177,7 +175,14 @@ def extend(value: Any, encode: Encode = encode) -> Any:
 
 
 def _integer(value: int, encode: Encode) -> bytes:
-    return value.to_bytes(value.bit_length() // 8 + 1, "big", signed=True)
+    """A BigInt gets a redundant byte, so that earlier versions read it as an integer."""
+    size = value.bit_length() // 8 + 1 + isinstance(value, BigInt)
+    return value.to_bytes(size, "big", signed=True)
+
+
+def _read_integer(data: bytes, decode: Decode) -> int:
+    value = int.from_bytes(data, "big", signed=True)
+    return BigInt(value) if len(data) > value.bit_length() // 8 + 1 else value
 
 
 def _items(value: Iterable[Any], encode: Encode) -> bytes:
@@ -197,6 +202,7 @@ _BASES: tuple[type[Any], ...] = (str, int, float, dict, list, bytes)
 
 _WRITERS: dict[type, tuple[int, Callable[[Any, Encode], bytes]]] = {
     int: (_INTEGER, _integer),
+    BigInt: (_INTEGER, _integer),
     tuple: (_TUPLE, _items),
     set: (_SET, _items),
     frozenset: (_FROZEN_SET, _items),
@@ -207,7 +213,7 @@ _WRITERS: dict[type, tuple[int, Callable[[Any, Encode], bytes]]] = {
 }
 
 _READERS: dict[int, Callable[[bytes, Decode], Any]] = {
-    _INTEGER: lambda data, decode: int.from_bytes(data, "big", signed=True),
+    _INTEGER: _read_integer,
     _TUPLE: lambda data, decode: tuple(decode(data)),
     _SET: lambda data, decode: set(decode(data)),
     _FROZEN_SET: lambda data, decode: frozenset(decode(data)),
