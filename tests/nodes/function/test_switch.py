@@ -10,12 +10,16 @@ from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.testing import NodeOutcome
 
 Play = Callable[..., NodeOutcome]
+ID = 1234567890123456789
 
 
 @pytest.mark.parametrize(
     ("rule", "yes", "no"),
     [
         ({"t": "eq", "v": "10", "vt": "num"}, [10, "10", "10.0"], [11, None, UNDEFINED]),
+        ({"t": "eq", "v": str(ID), "vt": "num"}, [ID, float(ID)], [ID + 1]),
+        ({"t": "eq", "v": str(ID), "vt": "str"}, [ID, str(ID)], [ID + 1]),
+        ({"t": "lte", "v": "1234567890123456800", "vt": "num"}, [ID], [ID + 1000]),
         ({"t": "eq", "v": "a"}, ["a"], ["b", 1]),
         ({"t": "neq", "v": "1", "vt": "num"}, [2, "x"], [1, True, "1"]),
         ({"t": "lt", "v": "5", "vt": "num"}, [4, "4", None], [5, 6, "x"]),

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cached_property, lru_cache
 from typing import Annotated, Any, ClassVar, Literal
@@ -40,6 +41,7 @@ from vgd_kernel.model.services import limits_of
 from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, parse_json, raising
 
 _COUNTS = ["flow", "global", "num", "jsonata", "env"]
+_LONG_INTEGER = re.compile(r"-?[0-9]{16,21}")
 
 Test = Callable[[Any, Message], bool]
 """``(property, msg)`` returns whether a rule matches; may raise ExpressionError."""
@@ -445,10 +447,23 @@ def compile_tests(rules: Iterable[SwitchRule], ctx: Context) -> list[Test]:
     tests = []
     for rule in rules:
         try:
-            tests.append(compile_test(rule, ctx))
+            tests.append(_with_long_integers(compile_test(rule, ctx), rule))
         except ExpressionError as error:
             ctx.error(f"Invalid JSONata expression: {error}")
     return tests
+
+
+def _with_long_integers(test: Test, rule: SwitchRule) -> Test:
+    """Let an exact ID equal the rule that spells it, although the rule's number is rounded."""
+    texts = {text for text in map(str, (rule.v, rule.v2)) if _LONG_INTEGER.fullmatch(text)}
+    if not texts or rule.t not in ("eq", "neq", "lt", "lte", "gt", "gte", "btwn"):
+        return test
+
+    def rounded(value: Any, msg: Message) -> bool:
+        is_named = type(value) is int and (str(value) in texts or to_text(value) in texts)
+        return test(float(value) if is_named else value, msg)
+
+    return rounded
 
 
 def compile_test(rule: SwitchRule, ctx: Context) -> Test:
