@@ -143,7 +143,10 @@ def test_tabs_count_together_only_if_something_connects_them():
     [
         ({"type": "inject"}, []),
         ({"type": "inject", "payload": "options", "payloadType": "flow"}, ["csv"]),
+        ({"type": "http in"}, []),
         ({"type": "function", "func": "return msg"}, ["csv"]),
+        ({"type": "catch"}, ["csv"]),
+        ({"type": "link in"}, ["csv"]),
     ],
 )
 def test_a_parser_is_exact_if_no_value_of_a_function_reaches_it(first, expected):
@@ -152,5 +155,16 @@ def test_a_parser_is_exact_if_no_value_of_a_function_reaches_it(first, expected)
         {"id": "file", "type": "file in", "wires": [["csv"]]},
         {"id": "csv", "type": "csv", "wires": [["last"]]},
         {"id": "last", "type": "function", "func": "return msg", "wires": []},
+    ]
+    assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected
+
+
+@pytest.mark.parametrize(("first", "expected"), [("debug", []), ("junction", ["reads"])])
+def test_branches_share_the_body_of_a_request(first, expected):
+    entries = [
+        {"id": "in", "type": "http in", "wires": [["first", "reads"]]},
+        {"id": "first", "type": first, "wires": [["changes"]]},
+        {"id": "changes", "type": "function", "func": "msg.payload.n = 1"},
+        {"id": "reads", "type": "function", "func": "return {payload: msg.req.body.n}"},
     ]
     assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected

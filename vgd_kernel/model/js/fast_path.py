@@ -60,13 +60,16 @@ _EXACT = frozenset({
     "batch", "change", "inject", "join", "json", "range", "rbe", "split", "switch", "template",
     "trigger",
 })  # fmt: skip
-_PARSERS = frozenset({"csv", "html", "xml", "yaml"})
-_READERS = frozenset({"file in", "mqtt in"})
+_SOURCES = frozenset({"http in", "inject", "mqtt in", "tcp in", "udp in", "watch", "websocket in"})
+_ONLY_WIRED = _INTERPRETERS | {"delay", "exec", "file in", "http request", "junction"}
+"""The core nodes that get values only through their wires, unless they name a context."""
+
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
 _NAMES_CONTEXT = re.compile(
     r"^(?:env|flow|global)$|\$(?:flow|global)Context|\{[\s{&#^]*(?:flow|global)"
 )
+_READS_REQUEST = re.compile(r"\breq\W+(?:body|query)\b")
 _SCOPE = r"(?<![\w$.])(?:context\.)?(?:context|flow|global)"
 _SETS_PROPERTY = re.compile(
     rf"""(?<!['"])({_SCOPE}(?:\.[\w$]+|\[[^\[\]]*\]))[\w$.]*\s*(?:[-+*/|?]{{0,2}}=(?![=>])|\+\+|--)"""
@@ -110,6 +113,7 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     if not any(map(_is_javascript, enabled)):
         return {}
     result, tabs = dict[str, Difference](), _connected_tabs(enabled)
+    reached, readers = _reached_by_functions(enabled), _request_readers(enabled, tabs)
     groups: dict[str, list[tuple[Entry, _Use]]] = defaultdict(list)
     for entry in enabled:
         for use in _uses(entry):
@@ -123,7 +127,7 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         shared = _shared_places(total)
         functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
         for entry, _ in members if functions else ():
-            if not (_is_javascript(entry) or _is_exact(entry) or _parses_input(entry, enabled)):
+            if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
                 result[str(entry["id"])] = _CONVERTED
         users = [
             id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
@@ -131,7 +135,8 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
         for id, use in functions:
             is_copied = (use.typed or use.uncloned) and total.changed
-            if is_copied or (shared and (id in users or not users)):
+            is_stale = id in readers and PART in total.changed
+            if is_copied or is_stale or (shared and (id in users or not users)):
                 result.setdefault(id, _SHARED)
             elif use.typed and interprets:
                 result.setdefault(id, _INTERPRETED)
@@ -147,23 +152,36 @@ def _is_exact(entry: Entry) -> bool:
     return kind == "inject" or (kind in _EXACT and not is_expression and not sets_index)
 
 
-def _parses_input(entry: Entry, entries: Collection[Entry]) -> bool:
-    """Return whether a parser gets only what was read from outside, and no value of a function."""
+def _request_readers(entries: Collection[Entry], tabs: _Groups) -> set[str]:
+    """Return the nodes that may read a request's payload after a branch. Clones share `req`."""
+    sinks = {entry["id"] for entry in entries if entry["type"] in ("debug", "http response")}
+    branching = set()
+    for entry in entries:
+        ports = [port for port, to in wires_of(entry) if to not in sinks]
+        if len(set(ports)) < len(ports):
+            branching.add(tabs.find(str(entry.get("z"))))
+    readers = [entry for entry in entries if _READS_REQUEST.search(str(entry.get("func")))]
+    return {str(entry["id"]) for entry in readers if tabs.find(str(entry.get("z"))) in branching}
 
-    def has_only_outside_input(node: Entry, kinds: Collection[str]) -> bool:
-        senders = [e for e in entries if any(to == node["id"] for _, to in wires_of(e))]
-        return (bool(senders) or node is not entry) and all(
-            each["type"] in kinds
-            and not _use_of_core_node(each).inspected
-            and (each["type"] == "inject" or has_only_outside_input(each, ("inject",)))
-            for each in senders
-        )
 
-    return (
-        entry["type"] in _PARSERS
-        and not any(e["id"] == entry.get("z") and e["type"] == "subflow" for e in entries)
-        and has_only_outside_input(entry, _READERS)
-    )
+def _reached_by_functions(entries: Collection[Entry]) -> set[str]:
+    """Return the nodes that may get a value of a function, through wires or in any other way."""
+    receivers = {str(entry["id"]): [to for _, to in wires_of(entry)] for entry in entries}
+    subflows = {entry["id"] for entry in entries if entry["type"] == "subflow"}
+    wired = {to for ids in receivers.values() for to in ids}
+    reached = [
+        str(entry["id"])
+        for entry in entries
+        if entry["type"] not in (_ONLY_WIRED if entry["id"] in wired else _SOURCES)
+        or entry.get("z") in subflows
+        or _use_of_core_node(entry).inspected
+    ]
+    result = set(reached)
+    for id in reached:
+        new = set(receivers.get(id, ())) - result
+        reached += new
+        result |= new
+    return result
 
 
 def _shared_places(use: _Use) -> Objects:
