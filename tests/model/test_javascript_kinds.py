@@ -5,9 +5,12 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue, SymbolValue
 from vgd_kernel.model.js.values import to_json_text, to_text, type_name
 from vgd_kernel.model.message import clone
+from vgd_kernel.model.values.preview import preview
+from vgd_kernel.model.values.serialize import to_jsonable
 
 
 def held(kind: str, *items: Any) -> ObjectValue:
@@ -40,3 +43,18 @@ def test_a_clone_shares_what_stays_in_the_isolate_alone() -> None:
     assert [type_name(msg[key]) for key in ("call", "symbol")] == ["function", "symbol"]
     del msg, copied, call, symbol
     assert sorted(let_go) == [7, 8]
+
+
+def test_debug_output_shows_the_contents_of_collections() -> None:
+    msg = {"a": held("map", ["k", BigInt(1)]), "b": held("map", [{}, 2]), "c": held("set", 3)}
+    assert to_jsonable(msg) == preview(msg) == {"a": {"k": 1}, "b": [[{}, 2]], "c": [3]}
+    assert inspect(msg) == "{ a: Map(1) { 'k' => 1n }, b: Map(1) { {} => 2 }, c: Set(1) { 3 } }"
+
+
+def test_the_conversions_of_an_instance_last_until_it_is_changed() -> None:
+    meter = ObjectValue("instance", name="Meter")
+    meter.own_text, meter.own_json = "21.5 C", "21.5"
+    copied = clone({"meter": meter})["meter"]
+    assert (to_text(copied), to_json_text([copied])) == ("21.5 C", "[21.5]")
+    copied["raw"] = 1
+    assert to_json_text(copied) == '{"raw":1}'

@@ -10,6 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue
 from vgd_kernel.model.js.values import is_number, number_text, to_iso
 from vgd_kernel.model.message import UNDEFINED
 
@@ -68,25 +69,37 @@ class _Writer:
             return simple
         if id(value) in parents:
             return "[Circular *1]"
-        is_list = isinstance(value, (list, tuple))
+        inner, name = (*parents, id(value)), ""
+        kind = value.kind if isinstance(value, ObjectValue) else ""
+        if kind == "instance":
+            name = "" if value.name in ("", "Object") else f"{value.name} "
+        elif kind:
+            value = list(value.values()) if value.is_array else value.held
+            name = f"{kind[0].upper()}{kind[1:]}({len(value)}) "
+        is_list = isinstance(value, (list, tuple)) and kind not in ("map", "set")
         if not value:
-            return "[]" if is_list else "{}"
+            return name + ("[]" if is_list else "{}")
         if level > self.depth:
-            return "[Array]" if is_list else "[Object]"
+            return f"[{name.partition('(')[0].strip() or ('Array' if is_list else 'Object')}]"
         self.reached = level
-        inner = (*parents, id(value))
+        if kind in ("map", "set"):
+            items = [
+                " => ".join(self.write(part, level + 1, indent + 2, inner) for part in entry)
+                for entry in (value if kind == "map" else zip(value))
+            ]
+            return name + self.join(items, "{}", level, indent, None)
         if is_list:
             items = [self.write(v, level + 1, indent + 2, inner) for v in value[:MAX_ITEMS]]
             rest = len(value) - MAX_ITEMS
             if rest > 0:
                 items.append(f"... {rest} more item{'s' if rest > 1 else ''}")
-            return self.join(items, "[]", level, indent, value)
+            return name + self.join(items, "[]", level, indent, value)
         items = [
             f"{key if _NAME.match(key) else _quote(key)}: "
             + self.write(item, level + 1, indent + 2, inner)
             for key, item in sorted(((str(k), v) for k, v in value.items()), key=_place)
         ]
-        return self.join(items, "{}", level, indent, None)
+        return name + self.join(items, "{}", level, indent, None)
 
     def join(
         self, items: list[str], braces: str, level: int, indent: int, values: Sequence[Any] | None
@@ -119,6 +132,12 @@ def _simple(value: Any, indent: int) -> str | None:
         return "undefined"
     if isinstance(value, bool):
         return "true" if value else "false"
+    if isinstance(value, BigInt):
+        return f"{value:d}n"
+    if isinstance(value, FunctionValue):
+        return "[Function]"
+    if isinstance(value, ObjectValue) and value.kind in ("date", "regexp"):
+        return value.for_display() or value.text()
     if isinstance(value, (int, float)):
         return "-0" if value == 0 and math.copysign(1, value) < 0 else number_text(value)
     if isinstance(value, datetime.datetime):

@@ -6,6 +6,7 @@ Node-RED: a Map is an object without properties, and a typed array has its indic
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
@@ -87,7 +88,12 @@ class ObjectValue(dict[str, Any]):
         name: The class name of an instance.
         lent: The class of an instance, or the object itself if it cannot be copied.
         is_whole: Whether ``lent`` is the object itself.
+        own_text: The result of an instance's ``toString``, until a property is set here.
+        own_json: Likewise its JSON text, if it has a ``toJSON`` method.
     """
+
+    own_text: str | None = None
+    own_json: str | None = None
 
     def __init__(
         self, kind: str, *, name: str = "", lent: Lent | None = None, is_whole: bool = False
@@ -110,10 +116,15 @@ class ObjectValue(dict[str, Any]):
     def is_array(self) -> bool:
         return self.kind.endswith("Array")
 
+    def __setitem__(self, key: str, value: Any) -> None:
+        self.own_text = self.own_json = None
+        super().__setitem__(key, value)
+
     def __deepcopy__(self, memo: dict[int, Any]) -> ObjectValue:
         """Return a copy that shares what stays in the isolate."""
         result = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
         memo[id(self)] = result
+        result.own_text, result.own_json = self.own_text, self.own_json
         result.held = clone_value(self.held, memo)
         result.update((key, clone_value(item, memo)) for key, item in self.items())
         return result
@@ -130,7 +141,21 @@ class ObjectValue(dict[str, Any]):
             return f"/{self.held[0]}/{self.held[1]}"
         if self.kind == "date":
             return str(self.held[1])
-        return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind)
+        return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind, self.own_text)
+
+    def for_json(self) -> Any:
+        """Return the result of ``toJSON``, or the object itself if it has no such method."""
+        if self.kind == "date":
+            return self.held[2]
+        return self if self.own_json is None else json.loads(self.own_json)
+
+    def for_display(self) -> Any:
+        """Like `for_json`, but with the contents of a Map, a Set or a regular expression."""
+        if self.kind == "map" and all(isinstance(key, str) for key, _ in self.held):
+            return dict(self.held)
+        if self.kind in ("map", "set"):
+            return self.held
+        return self.text() if self.kind == "regexp" else self.for_json()
 
 
 _EXACT = 0

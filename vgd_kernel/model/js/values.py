@@ -246,8 +246,8 @@ def _plain(value: Any, depth: int) -> Any:
         if "e" in repr(value) or 2**53 <= abs(value) < math.inf:
             return f"{_MARK}{number_text(value)}{_MARK}"
         return whole(value) if math.isfinite(value) else None
-    if isinstance(value, ObjectValue) and value.kind == "date":
-        return value.held[2]
+    if isinstance(value, ObjectValue) and (data := value.for_json()) is not value:
+        return _plain(data, depth)
     if isinstance(value, Mapping):
         return {
             str(key): _plain(item, depth + 1)

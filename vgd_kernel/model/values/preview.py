@@ -19,6 +19,7 @@ import math
 from decimal import Decimal
 from typing import Any
 
+from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.serialize import MARK, number_name, to_jsonable, with_null_numbers
@@ -81,6 +82,8 @@ class _Preview:
 
     def of(self, value: Any, depth: int) -> Any:
         self.left -= 1
+        if type(value) is ObjectValue:
+            value = value.for_display()
         if value is None or isinstance(value, bool):
             return value
         if isinstance(value, str):

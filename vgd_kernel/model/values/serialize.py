@@ -17,6 +17,7 @@ from typing import Any, Literal
 from uuid import UUID
 
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.security.redaction import redact, spared
 
@@ -139,6 +140,8 @@ def _convert(
             )
         return {"type": type(value).__name__, "repr": "…"}
     inside = (*around, id(value))
+    if type(value) is ObjectValue and (data := value.for_display()) is not value:
+        return _convert(data, path, inside, strict=strict, numbers=numbers)
     if isinstance(value, dict):
         converted: dict[str, Any] = {}
         for key, item in value.items():

@@ -64,7 +64,7 @@ class Form(IntEnum):
     MAP = 19  # key, value, key, value, and last its properties, if any
     REGEXP = 20  # source, flags
     TYPED = 21  # name of the class, items
-    INSTANCE = 22  # Node.js's number, name of the class, properties
+    INSTANCE = 22  # Node.js's number, name of the class, text, JSON, properties
     LENT = 23  # Node.js's number, typeof, text
     HELD = 24  # Python's number, name of the class, properties or nil
     ARRAY = 25  # length, properties; for an array with holes or named keys
@@ -163,7 +163,7 @@ class Codec:
             return (Form.HELD, self._hold(value), None) if value.is_whole else (None, (), value)
         if value.is_whole:
             return Form.LENT, (self._lent[value.lent], "", ""), None
-        return Form.INSTANCE, (self._lent[value.lent], value.name), value
+        return Form.INSTANCE, (self._lent[value.lent], value.name, None, None), value
 
     def _hold(self, value: Any) -> tuple[int, str]:
         number = next(self._numbers)
@@ -234,7 +234,9 @@ class Codec:
             case Form.HELD:
                 return self._held.get(head[0], None if parts is None else {})
             case Form.INSTANCE:
-                return ObjectValue("instance", name=head[1], lent=self._borrow(Lent, head[0], ""))
+                value = ObjectValue("instance", name=head[1], lent=self._borrow(Lent, head[0], ""))
+                value.own_text, value.own_json = head[2:]
+                return value
             case Form.LENT if head[1] == "object":
                 lent = self._borrow(Lent, head[0], head[2])
                 return ObjectValue("instance", name=head[2], lent=lent, is_whole=True)

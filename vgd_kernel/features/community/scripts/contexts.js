@@ -59,6 +59,10 @@ const probe = new (class extends codec.Packer {
     return identities.get(value);
   }
 
+  conversions() {
+    return [null, null];
+  }
+
   value(value, depth) {
     if (isObject(value)) this.visit?.(value);
     return super.value(value, depth);

@@ -66,7 +66,11 @@ def _encode(value: Any, length: int) -> tuple[Any, str]:
         return to_json_text(_error(value)), "error"
     if callable(value):
         return "[function]", "function"
-    if isinstance(value, ObjectValue) and value.kind in ("regexp", "instance"):
+    if (
+        isinstance(value, ObjectValue)
+        and value.kind in ("regexp", "instance")
+        and value.name != "Object"
+    ):
         return to_text(value), value.name or value.kind
     return to_json_text(_inner(value, length, ())), _format(value)
 
@@ -76,7 +80,7 @@ def _format(value: Any) -> str:
         return f"array[{len(value)}]"
     if isinstance(value, (set, frozenset)):
         return f"set[{len(value)}]"
-    if isinstance(value, ObjectValue):
+    if isinstance(value, ObjectValue) and value.kind != "instance":
         size = len(value) if value.is_array else len(value.held)
         return "map" if value.kind == "map" else f"{value.kind}[{size}]"
     return "Object"
@@ -112,6 +116,8 @@ def _circular_marker(value: Any, ancestors: Ancestors) -> str | None:
 
 def _inner(value: Any, length: int, ancestors: Ancestors) -> Any:
     """Return a value inside an object or array, in the types that JSON has."""
+    if isinstance(value, ObjectValue):
+        value = value.for_json()
     if value is None or isinstance(value, bool):
         return value
     if isinstance(value, str):

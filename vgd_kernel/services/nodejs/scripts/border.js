@@ -29,16 +29,36 @@ let isHurried = false;
 let waitsInARow = 0;
 let waitedAt = -Infinity;
 let packer = new codec.Packer();
+let isPacking = false;
 let isDue = false;
 let beats = 0;
 
-/** Write the queued calls. */
-function flush() {
+function write(bytes, size) {
   try {
-    for (let at = 0; at < packer.at;) at += writeSync(out, packer.bytes, at, packer.at - at);
+    for (let at = 0; at < size;) at += writeSync(out, bytes, at, size - at);
   } catch {
     exit(0); // Python is gone
   }
+}
+
+/** A getter or `toJSON` may call Python while its object is encoded. That call goes ahead. */
+function queue(call) {
+  if (isPacking) {
+    const bytes = codec.pack(call);
+    return write(bytes, bytes.length);
+  }
+  isPacking = true;
+  try {
+    packer.frame(call);
+  } finally {
+    isPacking = false;
+  }
+}
+
+/** Write the queued calls. */
+function flush() {
+  if (isPacking) return;
+  write(packer.bytes, packer.at);
   if (packer.bytes.length > 2 ** 22) packer = new codec.Packer();
   packer.at = 0;
 }
@@ -56,7 +76,7 @@ function schedule() {
 
 /** Call a Python handler. The call is encoded now, so an invalid value throws only here. */
 function notify(...call) {
-  packer.frame(call);
+  queue(call);
   if (packer.at > BATCH_BYTES) flush();
   schedule();
 }
@@ -78,7 +98,7 @@ function wait() {
 
 /** Like `notify`, for low-priority calls: written with the next call, or after a delay. */
 function notifyLater(...call) {
-  packer.frame(call);
+  queue(call);
   if (packer.at > BATCH_BYTES) flush();
   wait();
 }
@@ -91,7 +111,7 @@ function beforeLateFlush(call) {
 
 /** Like `notify`, but flushes immediately. */
 function notifyNow(...call) {
-  packer.frame(call);
+  queue(call);
   flush();
 }
 
@@ -104,7 +124,7 @@ function read(size) {
 
 /** Call a handler of Python and wait for what it returns; throws what it raises. */
 function ask(...call) {
-  packer.frame(['?', ...call]);
+  queue(['?', ...call]);
   flush();
   const [error, value] = codec.unpack(read(read(4).readUInt32LE()));
   if (error !== null) throw new Error(error);
@@ -180,6 +200,6 @@ module.exports = {
   notify,
   notifyNow,
   /** As `notify`, for a caller that is about to use `notifyNow` or `ask`. */
-  notifyWithNext: (...call) => packer.frame(call),
+  notifyWithNext: (...call) => queue(call),
   notifyLater
 };

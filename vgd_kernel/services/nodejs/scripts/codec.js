@@ -41,6 +41,9 @@ function isIrregular(array) {
   return !isDense && array.length <= MAX_BYTES;
 }
 
+const hasOwnText = value =>
+  Object.hasOwn(value, 'toString') && typeof value.toString === 'function';
+
 const staysWhole = value =>
   value instanceof EventEmitter ||
   value instanceof EventTarget ||
@@ -51,8 +54,23 @@ const staysWhole = value =>
   types.isWeakMap(value) ||
   types.isWeakSet(value);
 
+function attempt(call) {
+  try {
+    return call() ?? null;
+  } catch {
+    return null;
+  }
+}
+
 class Packer extends Writer {
   seen = new Map();
+
+  /** The results of an instance's own `toString` and `toJSON`, which Python cannot call. */
+  conversions(value) {
+    const text = attempt(() => String(value));
+    const json = attempt(() => value.toJSON && JSON.stringify(value));
+    return [text, json];
+  }
 
   lend(value) {
     lent.set(++lastNumber, value);
@@ -111,7 +129,8 @@ class Packer extends Writer {
         ? this.form(ARRAY, value.length).properties(value, depth)
         : this.items(value, depth);
     if (value[TICKET]) return this.held(value, depth);
-    return isPlain ? this.properties(value, depth) : this.special(value, depth);
+    const converts = typeof value.toJSON === 'function' || hasOwnText(value);
+    return isPlain && !converts ? this.properties(value, depth) : this.special(value, depth);
   }
 
   special(value, depth) {
@@ -132,7 +151,8 @@ class Packer extends Writer {
     if (types.isBoxedPrimitive(value) || staysWhole(value))
       return this.whole(value, String(value.constructor?.name ?? ''));
     const name = String(value.constructor?.name ?? '');
-    return this.form(INSTANCE, this.lend(value), name).properties(value, depth);
+    this.form(INSTANCE, this.lend(value), name, ...this.conversions(value));
+    return this.properties(value, depth);
   }
 
   held(value, depth) {
@@ -249,7 +269,7 @@ class Unpacker extends Reader {
       case LENT:
         return this.note(lent.get(this.items([], 4)[0]));
       case INSTANCE:
-        return this.instance(lent.get(this.items([], 2)[0]) ?? {});
+        return this.instance(lent.get(this.items([], 4)[0]) ?? {});
       default:
         return this.held(this.value());
     }
