@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from vgd_kernel.app import check_flow, engines_of, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
+from vgd_kernel.engine.planning.islands import engine_note
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.catalog.type_names import package_name
 from vgd_kernel.model.registry import Registry
@@ -47,8 +48,7 @@ def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
     """Yield a note for each tab that does not run on the Python engine."""
     labels = {entry["id"]: entry.get("label") for entry in document}
     for tab, reason in engines_of(document, registry).reasons.items():
-        where = f'The tab "{labels.get(tab) or tab}"' if tab else "The flow"
-        yield f"{where} runs in Node-RED's runtime. {reason}"
+        yield engine_note(tab, labels.get(tab), reason)
 
 
 def _name_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

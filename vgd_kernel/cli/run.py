@@ -85,7 +85,8 @@ def run(arguments: argparse.Namespace) -> int:
     refuse(problems, strict=arguments.strict)
     injections = [parse_injection(text, document) for text in arguments.inject]
     skipped = [problem for problem in problems if REST_RUNS in problem.action]
-    _print_problems(problem for problem in problems if problem not in skipped)
+    # the run itself logs the warnings about its engines
+    _print_problems(each for each in problems if each not in skipped and each.code != "engine")
     printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
     asyncio.run(_run(document, injections, skipped, printer, arguments))
     return 1 if printer.failed else 0

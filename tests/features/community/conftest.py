@@ -86,6 +86,7 @@ class Watched:
 
     def __init__(self):
         self.messages, self.statuses, self.log = [], {}, []
+        self.engine_notes = []
         self._changed = asyncio.Event()
 
     def observe(self, event):
@@ -94,7 +95,8 @@ class Watched:
         elif isinstance(event, StatusChanged):
             self.statuses[event.node] = event.text
         elif isinstance(event, LogRecord):
-            self.log.append(event.text)
+            is_note = event.level == "info" and "runs in Node-RED's runtime." in event.text
+            (self.engine_notes if is_note else self.log).append(event.text)
         self._changed.set()
 
     async def until(self, holds):

@@ -1,8 +1,10 @@
 """What users are told about the engine of a function, and how they repair a stored context."""
 
+import asyncio
 import itertools
 import json
 import re
+import urllib.request
 
 import pytest
 from ports import free_port
@@ -15,6 +17,7 @@ from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
+from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.running import context_questions
@@ -452,3 +455,74 @@ async def test_a_short_array_with_gaps_sorts_as_in_nodejs(make_palette):
     async with make_palette(node="no-such-node").run([FUNCTION | {"func": code}]) as flow:
         (msg,) = await flow.ask("f", [21, "off", 19, 23, "off", 18])
     assert msg["payload"] == ["21,off,19,23,off,18"] * 2 + ["1,2,3,4,5"]
+
+
+@pytest.mark.asyncio
+async def test_the_log_says_once_why_a_tab_runs_in_node_red(make_palette):
+    async with make_palette().run([FUNCTION]) as flow:
+        await flow.deploy([FUNCTION, {"id": "more", "type": "junction"}])
+        (note,) = flow.engine_notes
+    assert note.startswith('The tab "T" runs in')
+    assert "uses `this`" in note
+
+
+def test_run_prints_the_warning_of_a_missing_runtime_once(tmp_path, capsys, monkeypatch):
+    monkeypatch.setattr(Installation, "is_ready", lambda self: False)
+    (tmp_path / "a.json").write_text(json.dumps([FUNCTION | {"wires": [[]]}]))
+    main(["run", str(tmp_path / "a.json"), "--until-idle"])
+    assert capsys.readouterr().err.count("vgd palette runtime") == 1
+
+
+@pytest.mark.asyncio
+async def test_python_nodes_convert_an_object_with_its_own_methods(make_palette, tmp_path):
+    make = """class Meter {
+        toJSON() { return flow.get('unit') ?? 'C' }
+        toString() { node.status({text: 'read'}); return 'meter' }
+      }
+      msg.payload = [new Meter(), {toJSON: () => 5}, new URL('mqtt://plant'), {toString: () => 'x'}]
+      return msg"""
+    join = JOIN | {"id": "j", "build": "string", "count": "1", "wires": [["out"]]}
+    entries = [FUNCTION | {"func": make, "wires": [["out", "j"]]}, join]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        objects, joined = [msg["payload"] for msg in await flow.ask("f")]
+    assert to_json_text(objects) == '["C",5,"mqtt://plant",{}]'
+    assert joined == "meter,[object Object],mqtt://plant,x"
+
+
+@pytest.mark.asyncio
+async def test_a_delay_in_python_sends_the_message_itself(make_palette, tmp_path):
+    entries = [
+        FUNCTION | {"func": "flow.set('m', msg); return msg", "wires": [["d"]]},
+        FUNCTION | {"id": "cancel", "func": "flow.get('m').payload = 'canceled'; return msg"},
+        DELAY | {"id": "d", "wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": "return {payload: [msg.payload, msg === flow.get('m')]}"},
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        flow.run.send("f", {"payload": "order"})
+        flow.run.send("cancel", {})
+        await flow.until(lambda: flow.messages)
+        assert (await flow.ask("d", flush=True))[0]["payload"] == ["canceled", True]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("more", ["", "this"])
+async def test_a_get_request_has_an_empty_body(make_palette, more):
+    code = f"{more}; msg.payload = [msg.req.body]; return msg"
+    entries = [
+        {"id": "in", "type": "http in", "method": "get", "url": "/a", "wires": [["f"]]},
+        FUNCTION | {"func": code, "wires": [["answer"]]},
+        {"id": "answer", "type": "http response"},
+    ]
+    palette = make_palette()
+    async with palette.run(entries):
+        url = f"http://127.0.0.1:{palette.port}/a"
+        with await asyncio.to_thread(urllib.request.urlopen, url) as response:
+            assert response.read() == b"[{}]"
+
+
+@pytest.mark.asyncio
+async def test_a_timer_that_overflows_in_nodejs_waits_with_a_warning(make_palette):
+    code = "clearTimeout(setTimeout(() => node.send(msg), 2 ** 31))"
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        assert await flow.ask("f") == []
+        assert ["fires at once" in line for line in flow.log] == [True]

@@ -12,7 +12,13 @@ from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.targets import ignore, tapped
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.planning.compile import Plan, flow_policy
-from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines, is_holding
+from vgd_kernel.engine.planning.islands import (
+    Guarantees,
+    Islands,
+    choose_engines,
+    engine_note,
+    is_holding,
+)
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans, export_values
@@ -91,6 +97,9 @@ class Hosts:
         plan, contexts, before = self._world.plan, self._world.contexts, self.islands
         self._deploys += 1
         self.islands, known = self.islands_of(plan), set(before.warnings)
+        for tab, reason in self.islands.reasons.items():
+            if reason != before.reasons.get(tab):
+                self.log("info", engine_note(tab, self.containers().get(tab, ("",))[0], reason))
         for warning in self.islands.warnings:
             if warning not in known:
                 self._world.reports.log(self._world.nodes[warning.node], "warn", warning.finding)

@@ -109,6 +109,12 @@ class Islands:
         }
 
 
+def engine_note(tab: str, label: str | None, reason: str) -> str:
+    """Return the sentences that say why a tab is an island."""
+    where = f'The tab "{label or tab}"' if tab else "The flow"
+    return f"{where} runs in Node-RED's runtime. {reason}"
+
+
 def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, Any]) -> Islands:
     """Return the islands of a run with these services."""
     demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)

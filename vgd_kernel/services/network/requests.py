@@ -99,6 +99,7 @@ def describe(
         "path": path,
         "params": params,
         "query": parse_query(query) if query else {},
+        "body": {},
         "headers": headers,
         "cookies": read_cookies(headers["cookie"]) if "cookie" in headers else {},
         "signedCookies": {},

@@ -13,18 +13,19 @@ let bytes = 0;
 
 const isSharedByClones = value => Buffer.isBuffer(value) || types.isNativeError(value);
 
+const dataOf = msg => ({ ...msg, req: undefined, res: undefined });
+
 const objectsOf = msg =>
-  Object.entries(msg).filter(
-    ([key, value]) => typeof value === 'object' && value && key !== 'req' && key !== 'res'
-  );
+  Object.entries(dataOf(msg)).filter(([, value]) => typeof value === 'object' && value);
 
 /** The IDs are those of the nodes that would get these objects in Node-RED, or clones of them. */
 function remember(msg, receivers, ofClones) {
   const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
-  if (!parts.length) return;
-  const size = parts.reduce((sum, part) => sum + part.size, ENTRY_BYTES);
+  const sent = dataOf(msg);
+  let size = parts.reduce((sum, part) => sum + part.size, ENTRY_BYTES);
+  for (const value of Object.values(sent)) size += typeof value === 'string' ? value.length : 0;
   if (!away.has(msg._msgid)) away.set(msg._msgid, new Set());
-  away.get(msg._msgid).add({ parts, receivers, ofClones, size });
+  away.get(msg._msgid).add({ original: new WeakRef(msg), sent, parts, receivers, ofClones, size });
   bytes += size;
   for (const [id, entries] of away) {
     if (bytes <= MAX_BYTES) break;
@@ -52,13 +53,17 @@ function find(msg, receiver) {
   return best;
 }
 
+/** Return the original of a message that Python left unchanged, else the copy with original parts. */
 function restore(msg, receiver) {
   const { entry, parts } = find(msg, receiver) ?? {};
-  if (!entry) return;
+  if (!entry) return msg;
   for (const { key, value } of parts) msg[key] = value;
   bytes -= entry.size;
   away.get(msg._msgid).delete(entry);
   if (!away.get(msg._msgid).size) away.delete(msg._msgid);
+  const [now, { sent }] = [dataOf(msg), entry];
+  const isUnchanged = Object.keys({ ...now, ...sent }).every(key => Object.is(now[key], sent[key]));
+  return (isUnchanged && entry.receivers.includes(receiver) && entry.original.deref()) || msg;
 }
 
 /** Return, by property, the objects of which a Python node has copies. */

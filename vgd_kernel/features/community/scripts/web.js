@@ -112,6 +112,7 @@ async function serve(server, RED, fromRuntime, { webSocket, adminSocket }) {
   });
 
   const app = relayed.createApp(express, settings);
+  app.use((req, res, next) => ((req.body = {}), next())); // as Node-RED's admin API leaves it
   if (relayed.isMiddleware(settings.httpNodeAuth))
     app.use(settings.httpNodeRoot, settings.httpNodeAuth);
   app.use(settings.httpNodeRoot, httpNode);

@@ -196,8 +196,8 @@ function run(hop) {
 
 /** Take a message from Python. */
 function deliver(number, node, msg) {
-  originals.restore(msg, node.id);
   Object.assign(msg, requests.get(msg.res));
+  msg = originals.restore(msg, node.id);
   if (node.type === 'inject' && msg[GIVEN_KEY]) {
     const overrides = msg[GIVEN_KEY];
     const own = node.props.filter(({ p }) => !Object.hasOwn(overrides, p));
