@@ -526,3 +526,13 @@ async def test_a_timer_that_overflows_in_nodejs_waits_with_a_warning(make_palett
     async with make_palette().run([FUNCTION | {"func": code}]) as flow:
         assert await flow.ask("f") == []
         assert ["fires at once" in line for line in flow.log] == [True]
+
+
+@pytest.mark.asyncio
+async def test_a_compiled_function_keeps_its_globals_error_lines_and_timeout(make_palette):
+    code = "n = -~this.n\nif (msg.payload === 1) missing()\nwhile (msg.payload); return {n}"
+    entries = [FUNCTION | {"func": code}, FUNCTION | {"id": "g", "func": code, "timeout": 0.2}]
+    async with make_palette().run(entries) as flow:
+        assert [(await flow.ask("f"))[0]["n"] for _ in range(2)] == [1, 2]
+        assert "(line 2, col 24)" in (await flow.ask("f", 1))[0]["error"]["message"]
+        assert "timed out" in (await flow.ask("g", 2))[0]["error"]["message"]

@@ -78,6 +78,24 @@ function isInstance(value) {
   );
 }
 
+/** Node-RED runs a script for each message, which V8 cannot optimize. A function it can. */
+class Script extends vm.Script {
+  #compile;
+  #run;
+
+  constructor(code, options) {
+    super(code, options);
+    if (!options?.filename?.startsWith('Function node:')) return;
+    const body = code.replace(/^var (?=results)/, '    '); // it has to be a global
+    this.#compile = parsingContext => vm.compileFunction(body, [], { ...options, parsingContext });
+  }
+
+  runInContext(realm, options) {
+    if (!this.#compile || options?.timeout) return super.runInContext(realm, options);
+    return (this.#run ??= this.#compile(realm)).call();
+  }
+}
+
 /** Give functions an ordinary global object: `vm` intercepts every access to any other. */
 function speedUpFunctions() {
   const { createContext } = vm;
@@ -88,6 +106,7 @@ function speedUpFunctions() {
       Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
     return Object.assign(realm, sandbox);
   };
+  vm.Script = Script;
 }
 
 /** Return a function that registers an entry's core type and loads a function node's modules. */
