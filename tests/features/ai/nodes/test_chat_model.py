@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 
 import pytest
 from model_flows import ModelFlow, pieces_up_to
@@ -14,6 +15,7 @@ from waiting import wait_until
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.ai.models.client import Client
 from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
@@ -97,6 +99,17 @@ def test_a_url_may_be_the_host_alone_or_the_whole_endpoint(server):
     for url in (server.url.removesuffix("v1"), f"{server.url}/chat/completions"):
         with (flow := ModelFlow(url)).run():
             assert flow.ask("Hello")["payload"] == "Hello"
+
+
+def test_a_run_stops_cleanly_while_the_libraries_are_loading(closed_url, monkeypatch):
+    has_stopped = threading.Event()
+    monkeypatch.setattr(Client, "_load", lambda self: has_stopped.wait(PATIENCE_S))
+    try:
+        with ModelFlow(closed_url).run() as run:
+            pass
+    finally:
+        has_stopped.set()
+    assert [record.text for record in run.logs() if record.level == "error"] == []
 
 
 def test_a_provider_that_is_down_is_named(closed_url):

@@ -420,6 +420,8 @@ class Client:
         need_price(self._settings, budgets, "Enter the prices in the chat model (0 if it is free).")
 
     async def _close(self) -> None:
+        if self._loading.cancel():  # nothing is open yet, and imports can outlast the time to stop
+            return
         with suppress(FlowError):  # callers have already reported it
             await (await self._loading).resources.aclose()
 
