@@ -1,4 +1,4 @@
-"""A worker's side: it reports its outboxes, and exchanges rows through `tables.relay`."""
+"""Makes a worker report its outboxes, and sync table rows with the server (`tables.relay`)."""
 
 from __future__ import annotations
 

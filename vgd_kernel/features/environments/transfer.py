@@ -1,4 +1,4 @@
-"""The server's side of sending files to a worker's cache; `worker_part` receives them."""
+"""Sends wheels and flow files from the server to a worker's cache; `worker_part` receives them."""
 
 import asyncio
 import base64

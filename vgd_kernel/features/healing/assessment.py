@@ -1,4 +1,4 @@
-"""Gathers the facts that determine what data a step would destroy, only when they are needed."""
+"""Queries replicas, only when needed, to find out what data a remedy would destroy."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Builds forecasts and capacity from the time series, and symptoms from urgent forecasts."""
+"""Computes resource forecasts and capacity from time series; urgent forecasts become symptoms."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The message history of deployments: fetches it from replicas, joins it, and stores it."""
+"""Fetches a deployment's recorded messages from its replicas, then merges and stores them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Jupyter server hook that finds the flows and jobs whose secrets are hidden from viewers."""
+"""Jupyter server hook that lists flows, jobs and stored secrets, to hide secrets from viewers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The history folders of job runs, and their retention. Every function blocks.
+"""Finds and prunes the history folders of job runs, and copies them for a retry. Blocks.
 
 A history is in the folder of its run, so it moves with that, is deleted with it, and is part of
 every backup. `jobs.run_history` describes its content.

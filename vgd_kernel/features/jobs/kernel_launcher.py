@@ -1,4 +1,4 @@
-"""Confines its own process, then becomes the kernel of a notebook that a sandboxed flow runs.
+"""Launches a sandboxed flow's notebook kernel: confines this process, then executes the kernel.
 
     python -m vgd_kernel.features.jobs.kernel_launcher RULES_FILE PROGRAM ARGUMENT...
 

@@ -1,4 +1,4 @@
-"""Renders a run without a report node as HTML: its notebook without code, or its results."""
+"""Renders an HTML page for a run that has no report node: its notebook's outputs, or results."""
 
 import html
 import json

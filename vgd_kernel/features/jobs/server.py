@@ -1,4 +1,4 @@
-"""Sets up the job scheduler and its runner in a server."""
+"""Sets up the job scheduler and its runner in a server, and migrates the secrets of old jobs."""
 
 from __future__ import annotations
 

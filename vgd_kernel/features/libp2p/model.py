@@ -1,4 +1,4 @@
-"""The protocols and options through which libp2p nodes use a peer."""
+"""The interfaces and data classes through which libp2p nodes use a peer."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field

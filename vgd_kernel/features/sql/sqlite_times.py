@@ -1,4 +1,4 @@
-"""Makes SQLite, which has only text for days and times, treat them as other databases do.
+"""Rewrites SQLite statements so that dates and times, stored as text, act as in other databases.
 
 How a time is spelled never matters. A statement stores it as its column spells times, and compares
 with a collation where spellings differ. Only there, because no index can then be used.

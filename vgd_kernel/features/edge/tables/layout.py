@@ -1,4 +1,4 @@
-"""The SQLite schema: plain tables that any program may use, plus tables of row versions.
+"""Creates the SQLite schema of edge tables: plain tables for any program, plus row versions.
 
 Triggers only record the keys of modified rows (``vgd_touched``). `replica` compares those rows with
 their versions to find what was written.

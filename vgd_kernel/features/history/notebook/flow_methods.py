@@ -1,4 +1,4 @@
-"""The history setting, as a method of `Flow`."""
+"""Adds `Flow.set_history`, which configures a flow's run history."""
 
 from __future__ import annotations
 

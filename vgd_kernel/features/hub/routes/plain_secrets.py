@@ -1,4 +1,4 @@
-"""The REST route that lists an item's secrets in plain text before it is shared, and moves them."""
+"""REST route that finds an item's plaintext secrets before sharing, and moves them to the store."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Locks the spaces of removed owners, so that they do not run and no namesake inherits them."""
+"""Locks the space of a removed user or group, so that it cannot run or be inherited by name."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""The relay, which uses the mail server, the job broker and Vault on behalf of the spaces.
+"""Proxies the spaces' requests to the mail server, the job broker and Vault.
 
 A space runs under a user's account, so that user can read everything in it. Instead of credentials,
 it gets one URL per purpose, with a token for that space and purpose. A personal space is served

@@ -1,4 +1,4 @@
-"""Confirms a manual retry, waits for a run or a backfill, and shows its progress."""
+"""Terminal helpers of ``vgd job``: progress bars for runs and backfills, and the retry prompt."""
 
 from __future__ import annotations
 

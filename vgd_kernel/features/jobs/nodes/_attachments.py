@@ -1,4 +1,4 @@
-"""Turns what a message carries into the attachments of an email. Blocks."""
+"""Converts a message's payload and ``msg.attachments`` to email attachments. Blocks."""
 
 import datetime
 import tempfile

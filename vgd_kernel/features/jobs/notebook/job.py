@@ -1,4 +1,7 @@
-"""Scheduled notebooks and flows. Features add methods to `Job` in ``notebook/job_methods.py``."""
+"""The notebook API for scheduling: `schedule`, `jobs` and the `Job` class.
+
+Features add methods to `Job` in ``notebook/job_methods.py``.
+"""
 
 from __future__ import annotations
 

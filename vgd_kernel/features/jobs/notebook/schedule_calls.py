@@ -1,4 +1,4 @@
-"""Finds the job that a ``schedule()`` call made when its cell ran before.
+"""Tracks which cell's ``schedule()`` call created a job, so that a rerun updates that job.
 
 A receipt in the user's state folder links each job to a notebook and a cell. It is not in the
 notebook, so a copy of the notebook has no jobs. Receipts hold only digests of a call's arguments,

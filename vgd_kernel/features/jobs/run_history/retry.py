@@ -1,4 +1,4 @@
-"""Plans how a failed run continues with the current flow, and starts that.
+"""Plans and starts the retry of a failed run from its failed nodes, using the current flow.
 
 A retry gives the failed nodes the messages that they failed on. Sources stay silent, so nodes that
 have finished do not run again. A later node that combines several inputs also gets those that it

@@ -1,4 +1,4 @@
-"""The child's side of a run's process: reads its task, and reports progress and results."""
+"""Runs in a job's child process: reads the task, and reports progress and results to the parent."""
 
 import contextlib
 import io

@@ -1,4 +1,4 @@
-"""Locks the Python environment of a job's flow on the server, and builds it where it runs.
+"""Locks a job's Python dependencies on the server, and builds its environment where it runs.
 
 A worker that lacks files answers with their hashes, and gets the order again with those files.
 """

@@ -1,4 +1,4 @@
-"""Pins a flow's node types, so that a worker without a package does not use built-in ones."""
+"""Qualifies node types that override built-in ones, so that a worker cannot run the wrong one."""
 
 from collections.abc import Callable
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Papermill's client for a job: it limits outputs, and interrupts the cell when the run stops."""
+"""A job's papermill client: starts and interrupts the kernel, and limits and masks its outputs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The parent's side of a run's process: prestarts it, sends its task, and logs its output."""
+"""Manages the child processes of job runs: prestarts them, sends tasks, and logs their output."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs jobs for job nodes, through the server that their process belongs to."""
+"""Lets a *job* node run a job, by calling the server that the node's process belongs to."""
 
 from __future__ import annotations
 

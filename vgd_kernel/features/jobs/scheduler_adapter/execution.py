@@ -1,4 +1,4 @@
-"""Executes jupyter-scheduler's jobs, converting their string parameters to the declared types."""
+"""The jupyter-scheduler execution manager: runs a job with `Runner` and writes its output files."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""Converts a resource into its deployment request, and derives its pods' needs. No I/O.
+"""Builds a ``VisualGridDevflow``'s deployment request, and derives its pod requirements. No I/O.
 
 The flow gets a comment that names the resource and holds a digest of the request's other fields.
 So the flow of a revision alone shows whether the server has what the resource asks for. The server

@@ -1,4 +1,4 @@
-"""Models of a resource's ``spec``. The chart's CRD documents and validates each field."""
+"""Models of a ``VisualGridDevflow``'s ``spec``; the chart's CRD documents and validates them."""
 
 from typing import Any, Literal
 

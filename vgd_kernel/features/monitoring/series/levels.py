@@ -1,4 +1,4 @@
-"""Converts a snapshot to the gauges that are recorded, whose means survive downsampling.
+"""Converts a metrics snapshot to gauges for storage, since gauges can be downsampled by mean.
 
 Counters become rates, and buckets the percentiles of each interval. Replicas and revisions of a
 flow are combined, and the flow ``""`` stands for all flows.

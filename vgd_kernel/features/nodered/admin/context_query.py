@@ -1,4 +1,4 @@
-"""A serializable context query, which the process that owns the context answers."""
+"""A serializable request to read or delete context values in the process that owns them."""
 
 from __future__ import annotations
 

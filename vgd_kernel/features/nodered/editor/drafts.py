@@ -1,4 +1,4 @@
-"""Converts between the flows of a runtime and those of the canvas.
+"""Converts flows between the runtime's format and the canvas's, which marks stored credentials.
 
 The canvas learns from marks (``vgd.secrets``) which credentials are set. They are added on the way
 out and removed on the way in, so the flows file and its credentials keep Node-RED's format.

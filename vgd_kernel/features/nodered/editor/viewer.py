@@ -1,4 +1,4 @@
-"""Inspects the run of one process for the editors; with ``--processes``, each process has one."""
+"""Answers the editor's requests about a running flow; with ``--processes``, one per process."""
 
 from __future__ import annotations
 

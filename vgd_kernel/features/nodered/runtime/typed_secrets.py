@@ -1,4 +1,4 @@
-"""Moves secrets out of a flows file wherever Node-RED can still run the result; no I/O."""
+"""Moves plaintext secrets from flow entries into Node-RED credentials, where it has any. No I/O."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Moves what ``--state`` stored without ``contextStorage`` into the default store."""
+"""Migrates context values from a ``--state`` file to the default ``contextStorage`` store."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Puts TLS, guards and static files of ``settings.js`` on the flows' port, in Node-RED's order.
+"""Applies the TLS, auth, middleware and static files of ``settings.js``, in Node-RED's order.
 
 Source: Node-RED, ``red.js`` and ``editor-api/lib/index.js``.
 """

@@ -1,4 +1,4 @@
-"""Names the stored columns that a database compares with a message's values in its own way."""
+"""Warns of SQL comparisons whose result depends on the database, and of rows that upserts skip."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Names the stored columns whose type changes the values that are written to them."""
+"""Warns when a database column's type would alter the values that an sql node writes to it."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Suggests steps for the flaws that would make a table's sums or groups wrong."""
+"""Suggests cleanup nodes for data problems that would make a table's sums or groups wrong."""
 
 from __future__ import annotations
 

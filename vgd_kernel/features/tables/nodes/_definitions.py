@@ -1,4 +1,4 @@
-"""Copies the functions that exported code calls into the script."""
+"""Extracts the source of the helper functions that an exported pandas script needs."""
 
 from __future__ import annotations
 

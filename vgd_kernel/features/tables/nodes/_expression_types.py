@@ -1,4 +1,4 @@
-"""Gives the alternatives of a formula, such as the branches of ``if``, their `common_type`."""
+"""Converts the alternatives in a formula, such as the branches of ``if``, to a common type."""
 
 from __future__ import annotations
 

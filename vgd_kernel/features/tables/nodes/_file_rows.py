@@ -1,4 +1,4 @@
-"""Makes the messages of a step number a row as *read table* does: by its line in the file.
+"""Replaces the row numbers in a step's warnings and errors with line numbers of the source file.
 
 A table's index counts the rows that were read, and most steps keep it. Python code may renumber it,
 so the lines are used only if nothing but such steps lies between a step and its reader.

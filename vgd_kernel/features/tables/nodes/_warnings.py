@@ -1,4 +1,4 @@
-"""Warnings of table nodes: summarizes repeated ones, and reports data left when a job ends."""
+"""Logs and summarizes table nodes' warnings, and reports tables still waiting when a run ends."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The program of the query process; it imports only polars, so that it starts quickly.
+"""Entry point of the subprocess that runs queries; it imports only polars, to start quickly.
 
 Each line of its input is a JSON list of files with serialized queries. It runs them in one pass,
 and answers with a line: null, or the text of the error. It exits when its input is closed.

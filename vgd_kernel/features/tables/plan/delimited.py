@@ -1,4 +1,4 @@
-"""Scans CSV files lazily, after proving that the reader would give the same table.
+"""Scans CSV files lazily with polars, after verifying that the result matches the table reader's.
 
 The reader infers types from whole columns, so one ``007`` in the last row changes all others. Here
 it reads only both ends of a file. Its result becomes a regular expression for a row, which admits

@@ -1,4 +1,4 @@
-"""Decides what a column of strings holds by counting its cells, so their order has no effect."""
+"""Infers a text column's type by counting the cells of each type, so row order has no effect."""
 
 from __future__ import annotations
 

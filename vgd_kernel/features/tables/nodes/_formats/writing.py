@@ -1,4 +1,4 @@
-"""Writes a table in each format; a cell that begins like a formula stays text."""
+"""Writes table files, warns of lossy types, and exports pandas code. Formulas are kept as text."""
 
 from __future__ import annotations
 

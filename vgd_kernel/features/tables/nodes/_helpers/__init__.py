@@ -1,4 +1,4 @@
-"""Plain pandas functions that the code of steps calls, where pandas alone would change data.
+"""Helpers that generated pandas code calls where plain pandas would alter the data.
 
 An exported script contains the source of those that it uses, so it treats new data as the flow
 does. Of this project, they may therefore import only each other.

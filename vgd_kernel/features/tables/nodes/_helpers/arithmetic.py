@@ -1,4 +1,4 @@
-"""Arithmetic by decimal digits, and comparisons that use every digit."""
+"""Column arithmetic, rounding and comparisons that avoid float errors and integer overflow."""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Holds columns in Arrow's types where NumPy has no exact one, and converts them to objects.
+"""Converts tables between Arrow and pandas, and Arrow-backed columns to and from Python objects.
 
-A table of Python objects notes the former types in its ``attrs``, so that they can be restored.
+A column stays Arrow-backed if NumPy has no exact type for it. A table of Python objects records the
+former types in its ``attrs``, so that they can be restored.
 """
 
 from __future__ import annotations

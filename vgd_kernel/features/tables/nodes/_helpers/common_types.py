@@ -1,6 +1,6 @@
-"""The common type of columns whose values end up in one: appended, merged or chosen by a formula.
+"""Finds a common type for columns, and uses it to append, unpivot and choose between them.
 
-It follows from their types. Rows matter only where that type would change a value.
+It follows from the columns' types. Rows matter only where that type would change a value.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Builds, appends and reshapes tables, preserving integers and booleans beside empty cells."""
+"""Builds, parses and pivots tables, preserving integers and booleans beside missing values."""
 
 from __future__ import annotations
 

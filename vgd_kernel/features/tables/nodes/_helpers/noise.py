@@ -1,4 +1,4 @@
-"""Float arithmetic without binary noise. Queries call it too, so it does not import pandas."""
+"""Removes float rounding noise from arithmetic. It avoids pandas, since polars queries call it."""
 
 from __future__ import annotations
 

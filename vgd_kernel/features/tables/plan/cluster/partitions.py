@@ -1,4 +1,4 @@
-"""Applies the operations of a query to partitions.
+"""Translates the operations of a polars query to Dask tasks on the partitions of a table.
 
 Partitions are always in the table's row order. An operation that needs equal keys together gets its
 rows by their hash, and its result goes back to where the rows came from.

@@ -1,4 +1,4 @@
-"""Lowers table steps to polars queries whose results equal those of the pandas reference.
+"""Translates (lowers) table steps to polars queries that give the same results as pandas.
 
 Whatever cannot be guaranteed raises `NotLowered`: from `lower` if the step shows it, and from
 `collect` or `execute` if only the data does.

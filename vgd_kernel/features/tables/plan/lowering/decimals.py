@@ -1,4 +1,4 @@
-"""Exact arithmetic on decimals. What does not fit makes the query fail, and pandas takes over."""
+"""Exact decimal arithmetic in polars. An overflow fails the query, and pandas takes over."""
 
 from __future__ import annotations
 

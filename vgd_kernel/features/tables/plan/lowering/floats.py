@@ -1,4 +1,4 @@
-"""Float arithmetic that gives the digits that pandas gives."""
+"""Float arithmetic in polars that matches the results of the pandas steps digit for digit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lowers the "group rows" step to a polars query."""
+"""Translates the *group rows* step to a polars query."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lowers joins and appends. Joins compare hidden copies of the keys."""
+"""Translates table joins and appends to polars. Joins compare hidden copies of the keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lowers sorting, with text in the reference's dictionary order."""
+"""Translates sorting to polars, with text in the same dictionary order as in the pandas steps."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A query: a tree of polars operations, and the checks that keep it equal to the reference."""
+"""`Query`: a tree of polars operations, with data checks that ensure its result matches pandas."""
 
 from __future__ import annotations
 

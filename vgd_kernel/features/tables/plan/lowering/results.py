@@ -1,4 +1,4 @@
-"""Runs a query together with its checks, and settles its warnings and dtypes."""
+"""Executes a polars query and its data checks, and derives the warnings and dtypes pandas gives."""
 
 from __future__ import annotations
 

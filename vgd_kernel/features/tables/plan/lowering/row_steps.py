@@ -1,4 +1,4 @@
-"""Lowers the steps that select rows and columns or calculate columns, from their pandas code."""
+"""Translates the pandas code of steps that filter, select, clean or add columns to polars."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Starts a query at a source, and extends it by one step at a time."""
+"""Builds a polars query: starts it from a source, and translates and adds one step at a time."""
 
 from __future__ import annotations
 
