@@ -1,4 +1,4 @@
-"""Fields that only apply in some modes of a node, as the ``when`` of their form hints says.
+"""Finds the fields that apply in a node's current mode (form hint ``when``), and infers modes.
 
 `with_implied_modes` chooses a missing mode where only one fits the fields that were written, as
 ``withImpliedModes`` in the browser's ``schema.ts`` does. `other_modes` finds the fields that

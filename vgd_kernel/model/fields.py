@@ -1,4 +1,4 @@
-"""Field types for node classes that accept the loose values in real flow files.
+"""Field types and validation helpers for node classes, which accept loosely typed flow files.
 
 Node-RED's editor writes numbers as strings, leaves fields empty, and allows ``${NAME}`` for an
 environment variable anywhere. These types accept all of that and report anything else.

@@ -1,4 +1,4 @@
-"""Compares a flow with its jobs and deployments, which run a saved copy of it."""
+"""Detects whether a flow was edited since it was started, deployed or scheduled as a job."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`NodeRef`, the Python handle for editing and wiring a node, with its argument checks."""
+"""`NodeRef`, the handle for editing and wiring a node; also turns functions into node code."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The parts of the standard library that Windows lacks, for code that never runs there.
+"""POSIX-only parts of the standard library, for code that never runs on Windows.
 
 That is the sandbox, and what only root does. Such modules must still import on Windows, so use
 ``posix.NAME`` inside functions. All other code needs an implementation for every system, which

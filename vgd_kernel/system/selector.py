@@ -1,4 +1,4 @@
-"""Waiting for sockets and pipes. Windows has no ``poll``, and its usual loop no ``add_reader``."""
+"""Portable waiting on sockets and pipes; Windows lacks ``poll`` and, by default, ``add_reader``."""
 
 import asyncio
 import os

@@ -1,4 +1,4 @@
-"""Implements `Publishing` with the local disk and browser."""
+"""The local `Publishing` service: replaces output files atomically, and prints HTML to PDF."""
 
 from __future__ import annotations
 

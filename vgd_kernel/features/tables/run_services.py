@@ -1,4 +1,4 @@
-"""Provides the `Publishing` and `Planner` services to a run."""
+"""Gives a run the table services: `Publishing` (files, PDFs) and `Planner` (lazy queries)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Starts, lists and cancels the upgrades of a server."""
+"""Starts, lists and cancels worker upgrades on the server, and drives each to completion."""
 
 import asyncio
 import logging

@@ -1,4 +1,4 @@
-"""Registers the worker operation for upgrades, unless the device refuses them."""
+"""Registers a worker's handler for upgrade requests, unless its device refuses upgrades."""
 
 from __future__ import annotations
 

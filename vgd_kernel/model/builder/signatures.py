@@ -1,4 +1,4 @@
-"""The signature of a node method: from arguments to the fields of an entry, and back."""
+"""`Signature`: converts a node method's arguments to the fields of a flow entry, and back."""
 
 from __future__ import annotations
 

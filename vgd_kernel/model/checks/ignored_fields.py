@@ -1,4 +1,4 @@
-"""Checks for fields that a node would ignore: unknown or misspelled ones, and another mode's."""
+"""Checks for settings with no effect: unknown, misspelled or inactive fields, and input orders."""
 
 import json
 import re

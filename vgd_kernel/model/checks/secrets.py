@@ -1,9 +1,9 @@
-"""Checks for plain-text secrets, because flow files are shared and put under version control.
+"""Finds plain-text secrets in flows and code, to report them and to redact them from output.
 
-It finds literal values under a name such as ``password`` or ``apiKey`` in fields, rules, headers,
-environments and code. It also finds URLs with a password, and the tokens and random strings of
-`security.recognition`. A problem never includes the secret. Placeholders (``${NAME}``,
-``{{name}}``, ``<your token>``) are ignored.
+Flow files are shared and put under version control. This module finds literal values under a name
+such as ``password`` or ``apiKey`` in fields, rules, headers, environments and code; URLs with a
+password; and the tokens and random strings of `security.recognition`. A problem never includes the
+secret. Placeholders (``${NAME}``, ``{{name}}``, ``<your token>``) are ignored.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""The protocols of wires to other processes, which the hidden ``wire out`` node uses.
+"""Protocols for sending messages to other processes (``wire out`` nodes) and to a canary.
 
 When a flow is split across workers, each crossing wire becomes such a node. The worker that hosts a
 run provides the implementation.

@@ -1,4 +1,4 @@
-"""Finds the nodes for which the Python engine is not known to give Node-RED's result.
+"""Finds the JavaScript functions whose result may differ between the Python engine and Node-RED.
 
 The engine copies values between V8 and Python. That is exact if three things hold:
 

@@ -1,4 +1,4 @@
-"""The JavaScript that the Python engine runs exactly as Node-RED does, and where its objects go.
+"""Checks that JavaScript is in the subset that runs exactly as in Node-RED, and tracks aliasing.
 
 The grammar and the tables here are an allowlist: anything else raises `UnprovenError`. While it
 parses, `Effects` tracks which objects each expression may be. An object is named ``KIND POSITION``

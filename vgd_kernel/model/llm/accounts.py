@@ -1,4 +1,4 @@
-"""Records the model usage and truncation of each call or chat turn in progress."""
+"""Tracks the model usage of each call or chat turn in progress, and whether it was truncated."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -1,4 +1,4 @@
-"""The details of an answer, such as its sources, in the bounded form that callers get."""
+"""Formats the sources, tool calls and errors of a model's answer as size-limited text."""
 
 import json
 from collections.abc import Mapping

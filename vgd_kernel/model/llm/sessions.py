@@ -1,4 +1,4 @@
-"""Conversation memory for model nodes and offers, stored in the node's state by session.
+"""Conversation memory for model nodes and endpoints, stored in the node's state by session.
 
 It survives edits of the node, and also restarts and moves if the flow's state is persisted.
 """

@@ -1,4 +1,4 @@
-"""Adapts Python functions to tool calls: they get the call's arguments, not its message."""
+"""Adapts Python functions behind a *tool* node to receive the tool's arguments, not the message."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Checks that optional libraries are installed, and imports heavy ones in the background."""
+"""Reads entry points, explains missing optional libraries, and preloads slow imports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The record of what a run has appended to files, so that its next attempt does not repeat it."""
+"""Records a run's file appends and other side effects, so that a retry skips or reports them."""
 
 from __future__ import annotations
 

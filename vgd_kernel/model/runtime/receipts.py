@@ -1,4 +1,4 @@
-"""Receipts, which report that a sent message has left the flow or failed, and their routes.
+"""Delivery receipts, which notify a node when a message it sent has left the flow or failed.
 
 A node with ``hears="receipt"`` gets a `Receipt` in its handler whenever an *end* of its `Route` has
 finished with a message, and whenever a node of the route reports an error with one.

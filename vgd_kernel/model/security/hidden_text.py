@@ -1,4 +1,4 @@
-"""Finds the parts of a text that are hidden from users who may only look.
+"""Finds and masks the possible secrets in a text, for users with read-only access.
 
 A value's *place* is the dotted path of the names above it, such as ``msg.headers.X-Auth``. It
 starts with `TEXT` or `CODE` if a user has typed the value. A lexer gives each string literal a

@@ -1,4 +1,4 @@
-"""Finds the values in JSON data that are hidden from users who may only look.
+"""Finds and masks the possible secrets in JSON data, for users with read-only access.
 
 It gives each value its place, by which `hidden_text` examines it. The fields of a flow's entries,
 a notebook's cells, and a job's parameters, triggers and notifications count as typed by a user.

@@ -1,7 +1,7 @@
-"""The number of a table's row in messages, the data panel and the history of a run.
+"""Maps a table's rows to the row numbers shown in errors, the data panel and run history.
 
-It is the row's line in its file, or else its index plus one. The lines belong to the output of a
-node and not to the table, because code may renumber a table.
+A row's number is its line in the file, or else its index plus one. The lines belong to the output
+of a node and not to the table, because code may renumber a table.
 """
 
 from bisect import bisect_right

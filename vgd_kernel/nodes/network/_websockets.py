@@ -1,4 +1,4 @@
-"""The WebSockets that the nodes of one listener or client share."""
+"""Manages the open WebSockets of a listener or client for its websocket in and out nodes."""
 
 from __future__ import annotations
 

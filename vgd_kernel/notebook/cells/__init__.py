@@ -1,4 +1,4 @@
-"""Keeps a notebook's cells and the canvas one program: a canvas edit is an edit of the code.
+"""Keeps a notebook's cells and its canvas in sync, by writing canvas edits into the code.
 
 `recorder` notes the building calls while cells run, and `reading` finds them in the `text`.
 `replay` builds the flow that any version of that text describes, without running the user's code.

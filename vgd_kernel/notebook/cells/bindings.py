@@ -1,4 +1,4 @@
-"""Finds the fields whose values come from the user's Python, so that no edit drops one unasked."""
+"""Finds node fields that are set by Python expressions, and asks before an edit overwrites one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Compares the flow that code builds with the one that the canvas wants, whose IDs differ.
+"""Compares the flow that the cells build with the flow on the canvas, whose node IDs differ.
 
 A node has a *live* ID in the kernel and on the canvas, which never changes, and a *fresh* ID, which
 a new execution of the code gives it.

@@ -1,4 +1,4 @@
-"""A notebook's code on its way to a target flow. Every edit is replayed before it is accepted."""
+"""`Editor`: applies edits to a draft of the cells, and verifies each by replaying the code."""
 
 from __future__ import annotations
 

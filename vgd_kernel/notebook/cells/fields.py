@@ -1,4 +1,4 @@
-"""Writes changed fields: into the call that set them, or else into a statement of their own."""
+"""Writes changed node fields into cell code: in the call that set them, or in a new statement."""
 
 from __future__ import annotations
 

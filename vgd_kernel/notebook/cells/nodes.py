@@ -1,4 +1,4 @@
-"""Writes new entries: into an existing chain where that is possible, or else as new statements."""
+"""Writes nodes and groups added on the canvas into cell code, in a chain or as new statements."""
 
 from __future__ import annotations
 

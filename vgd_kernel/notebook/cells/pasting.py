@@ -1,4 +1,4 @@
-"""Gives a pasted node the variables of the node that it was copied from."""
+"""Makes a pasted node's code use the same Python variables as the node that it was copied from."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Edits of entries that come from elsewhere than building calls: a flow file, or ``%%flow``."""
+"""Writes canvas edits of nodes that come from a flow file or a ``%%flow`` cell to that source."""
 
 from __future__ import annotations
 

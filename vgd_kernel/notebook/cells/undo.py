@@ -1,4 +1,4 @@
-"""Undoes or redoes an edit in code that has changed since, by merging the text that was there."""
+"""Undoes or redoes a canvas edit in cells that were edited since, with a three-way text merge."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Finds code that has not run yet, but extends a flow or sets its variables."""
+"""Detects cells, new or edited since they last ran, that extend a flow or set its variables."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Field values that come from the user's Python: variables, and the functions of nodes."""
+"""Writes a canvas edit into the variable assignment or ``def`` that a node's field comes from."""
 
 from __future__ import annotations
 

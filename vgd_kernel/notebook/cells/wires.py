@@ -1,4 +1,4 @@
-"""Writes added and removed wires, and removed entries, by splitting and joining chains."""
+"""Writes wire changes and node deletions into cell code, by splitting and joining call chains."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Carries inserted and deleted steps over to code whose wires have changed.
+"""Reapplies the steps inserted or deleted on the canvas after the code has changed the wires.
 
 Edits store wires by their ends, but a user who inserts a step means "on the way to this node", and
 one who deletes a step and joins its neighbors means "skip it". So before the merge:

@@ -1,4 +1,4 @@
-"""Separates nodes that the code and the canvas have placed without knowing of each other."""
+"""Moves overlapping nodes apart after canvas changes are merged with the flow from the code."""
 
 from __future__ import annotations
 

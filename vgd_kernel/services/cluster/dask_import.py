@@ -1,4 +1,4 @@
-"""Imports Dask without letting it configure logging for the whole process."""
+"""Imports Dask with its logging setup off and a TLS patch on, and reduces its idle CPU use."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The platform's non-blocking I/O with a sandbox worker, and the connections opened for it."""
+"""Non-blocking I/O with a sandbox worker, and the network connections opened on its behalf."""
 
 import asyncio
 import errno

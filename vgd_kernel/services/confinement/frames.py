@@ -1,4 +1,4 @@
-"""The platform's wire protocols with workers and with the zygote.
+"""The wire formats that the flow's process uses with sandbox workers and with their zygote.
 
 Workers exchange MessagePack frames, with tables as Arrow. A frame has a kind, a job number and an
 object. Decoding never runs code.

@@ -1,7 +1,7 @@
-"""The ``editor.*`` questions, which need no run: exports, field choices and saving secrets.
+"""Handles the canvas's ``editor.*`` requests, which need no run: exports, choices and secrets.
 
 They are the same in a notebook kernel and on the server, which answers them at ``/editor/NAME``. No
-question reveals a secret.
+response reveals a secret.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The questions ``files.*``, with which a canvas browses, names and uploads files.
+"""Handles the ``files.*`` requests, with which a canvas browses, locates and uploads files.
 
 The process that runs the flow answers them, because only it knows where relative paths start.
 """

@@ -1,4 +1,4 @@
-"""`Inspection`: the live frames and questions through which a canvas sees a flow's runs."""
+"""`Inspection`: the live updates and request handlers that show a flow's runs on a canvas."""
 
 from __future__ import annotations
 

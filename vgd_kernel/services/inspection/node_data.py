@@ -1,4 +1,4 @@
-"""The inputs and outputs of a node, and the data panel's ``data.*`` questions about them.
+"""The inputs and outputs of a node, and the handlers of the data panel's ``data.*`` requests.
 
 A `DataSource` returns the `NodeData` of a node: a live run is one source (`retention`), a stored
 run is another. `DataQuestions` answers from any of them and keeps no state that a client depends

@@ -1,4 +1,4 @@
-"""Runs a trial of one node while blocking its output."""
+"""Tests one node of a running flow, discarding its output so that later nodes do not run."""
 
 from __future__ import annotations
 

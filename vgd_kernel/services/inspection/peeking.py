@@ -1,4 +1,4 @@
-"""The ``peek.*`` questions: a node's last output as a pin, and message lists for old clients."""
+"""Handles ``peek.*`` requests: a node's last output as a pin, and message lists for old clients."""
 
 from __future__ import annotations
 

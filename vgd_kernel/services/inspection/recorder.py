@@ -1,4 +1,4 @@
-"""Taps the ports of a run for a store of messages, within a budget of CPU time.
+"""Captures a run's messages for the data panel and run history, within a CPU time budget.
 
 The data panel's store retains the latest messages (`retention`), and run history's the first ones.
 A store gets a message when it is sent, before another node can change it.

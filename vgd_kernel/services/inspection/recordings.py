@@ -1,4 +1,4 @@
-"""The ``record.*`` questions: start, stop and step through a recording, or make it a test."""
+"""Handles ``record.*`` requests: start, stop and step through a recording, or make it a test."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Questions about a live run: contexts, metrics, node endpoints, approvals, traces and address.
+"""Handles requests about a live run: contexts, metrics, endpoints, approvals, traces and URL.
 
 Each function takes ``run``, which returns the run, or raises a `FlowError` when there is none.
 """

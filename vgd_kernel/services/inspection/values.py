@@ -1,4 +1,4 @@
-"""The ``value.*`` questions, which expand, copy and render values that a canvas previews."""
+"""Handles the ``value.*`` requests, which expand, copy and render values that a canvas previews."""
 
 from __future__ import annotations
 

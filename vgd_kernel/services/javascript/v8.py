@@ -1,4 +1,4 @@
-"""The interface and bootstrap script that direct and posted V8 isolates share."""
+"""The interface and bootstrap script shared by the two V8 backends, `direct` and `posted`."""
 
 from __future__ import annotations
 

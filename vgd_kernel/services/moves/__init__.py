@@ -1,4 +1,4 @@
-"""Updates jobs, revisions and notebook nodes after a file or folder is renamed or moved."""
+"""`Move` maps paths across a file or folder rename; `notebook_nodes` applies it to flows."""
 
 from __future__ import annotations
 

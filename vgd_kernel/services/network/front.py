@@ -1,4 +1,4 @@
-"""Proxies deployments' webhooks on the port of ``vgd serve``'s admin API and flows file.
+"""Forwards webhook requests from the port of ``vgd serve`` to the gateway of the deployments.
 
 Deployments belong to another process, whose gateway cannot listen on the same port. So the gateway
 connects to a control port of the front, and each side reports its routes. The front forwards the

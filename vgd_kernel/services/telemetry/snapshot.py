@@ -1,4 +1,4 @@
-"""Snapshots of metric samples, the increases of counters between them, and Prometheus's text."""
+"""Metric snapshots: queries, counter increases between them, and Prometheus text exposition."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scans Parquet files lazily, with the dtypes that the reader would give.
+"""Scans Parquet files lazily with polars, with the dtypes that the pandas reader would give.
 
 A column's pandas dtype depends on whether it has any nulls. The footers record that, so the reader
 gets excerpts that have nulls in the same columns, and decides the dtypes itself.

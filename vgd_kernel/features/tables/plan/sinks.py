@@ -1,4 +1,4 @@
-"""Writes the result of a query in batches, with the functions of the reference writer."""
+"""Streams a query's result to CSV, JSON Lines or Parquet, giving the same file as pandas."""
 
 from __future__ import annotations
 

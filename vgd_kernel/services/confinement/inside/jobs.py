@@ -1,4 +1,4 @@
-"""The main loop of a sandbox worker, which runs jobs and reports their completion.
+"""The main loop of a sandbox worker: sets up imports, runs jobs, and reports results and errors.
 
 Each completion is sent before the next job starts. If a worker is killed, the oldest open job is
 therefore the one that exceeded a limit, and later jobs have had no effects.

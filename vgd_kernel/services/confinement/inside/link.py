@@ -1,4 +1,4 @@
-"""A worker's connection to the platform, which receives jobs and sends effects and requests."""
+"""The sandbox worker's end of its sockets to the flow's process: jobs in, results and calls out."""
 
 from __future__ import annotations
 

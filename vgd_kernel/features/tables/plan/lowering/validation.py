@@ -1,4 +1,4 @@
-"""Lowers "check table": a valid table streams through, and pandas reports on any other."""
+"""Translates *check table* to polars; falls back to pandas if a check fails."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lowers the "window" step to a polars query."""
+"""Translates the *window* step (ranks, top rows, window functions) to a polars query."""
 
 from __future__ import annotations
 
