@@ -1,4 +1,4 @@
-"""Assembles the services that nodes can request, as a map from protocol to implementation.
+"""Builds the services that nodes get from ``ctx.service``, as a map of protocols to objects.
 
 A feature adds its own with ``services(settings)`` in its ``run_services.py``.
 """

@@ -1,4 +1,4 @@
-"""Proxies HTTP and WebSocket requests to the process with the state, or to a hub's service.
+"""Proxies HTTP and WebSocket requests to the process that runs the platform, or a hub's service.
 
 A handler gets the platform before it changes anything. If that runs elsewhere, the handler raises
 `ElsewhereError`, and the entire request is forwarded with the user's identity and permissions.

@@ -1,6 +1,6 @@
 """The entry point of the headless server process: ``python -m vgd_server.headless``.
 
-Reads an order (`vgd_kernel.services.headless.HeadlessConfig`) from the first line of standard
+Reads its settings (`vgd_kernel.services.headless.HeadlessConfig`) from the first line of standard
 input, writes ``{"url"}`` to standard output when it listens, and ends when standard input does.
 """
 

@@ -1,4 +1,4 @@
-"""The boundary that masks every response and WebSocket frame for users who may only look.
+"""Masks secrets in every response and WebSocket frame that is sent to a read-only user.
 
 `vgd_server.access` applies it to all routes. It hides values by their place (`hidden_values`), and
 the likely secrets in the space's flows and jobs wherever they appear, because logs and messages

@@ -1,4 +1,4 @@
-"""Argument types for durations; each is named after the unit of a bare number and of its result."""
+"""Parses durations such as ``90s``. A parser's name is the unit of bare numbers and its result."""
 
 import argparse
 import math

@@ -1,4 +1,4 @@
-"""The ``--hub`` option of ``vgd audit``, ``vgd usage`` and ``vgd limit``, for all spaces.
+"""The ``--hub`` option, which makes ``vgd audit``, ``usage`` and ``limit`` cover all spaces.
 
 In the hub's own folder these commands use the service's files, so they need no token and work
 while the hub is down. Elsewhere they ask the service.

@@ -1,4 +1,4 @@
-"""The help of ``vgd`` itself, which a generated index provides without importing any command."""
+"""Builds the text of ``vgd --help``, if possible from an index, without importing any command."""
 
 import argparse
 import pkgutil

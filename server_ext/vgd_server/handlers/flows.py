@@ -1,4 +1,4 @@
-"""REST routes that list, check, read, write and delete flow files via the contents manager."""
+"""REST routes that list, check, read, write and delete flow files, and export them as notebooks."""
 
 import asyncio
 import json

@@ -1,4 +1,4 @@
-"""The REST route that reports renamed, moved and deleted files; see `vgd_server.moves`."""
+"""``POST /moves``: updates the references to a file or folder that was renamed or moved."""
 
 import asyncio
 import os

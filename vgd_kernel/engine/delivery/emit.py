@@ -1,4 +1,4 @@
-"""Implements ``ctx.emit``, which sends Node-RED's return shapes and clones as necessary.
+"""Implements ``ctx.emit``: sends a message or a list per output, and clones as Node-RED does.
 
 Source: Node-RED, ``Node.prototype.send``. Only the first message of a call is sent without cloning.
 Messages without an ID get the ID of the first message that has one.

@@ -1,4 +1,4 @@
-"""Connects a run to the Node.js host of its community nodes (`model.catalog.community`)."""
+"""Connects a run to the Node.js process that runs its community nodes."""
 
 import asyncio
 import math

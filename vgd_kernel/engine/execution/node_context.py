@@ -1,4 +1,4 @@
-"""The ``ctx`` that a node gets when it starts: the engine's `model.context.Context`."""
+"""`NodeContext`: the ``ctx`` through which a node sends, logs, sets timers and keeps state."""
 
 from __future__ import annotations
 

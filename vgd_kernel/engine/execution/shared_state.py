@@ -1,4 +1,4 @@
-"""A run's shared objects, endpoints, streams, cancellation, concurrency and approvals."""
+"""State that a run's nodes share: objects, endpoints, streams, concurrency limits and approvals."""
 
 from __future__ import annotations
 

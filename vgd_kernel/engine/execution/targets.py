@@ -1,4 +1,4 @@
-"""Wrappers that turn a node's handler into a queue target: async, pipelined, tapped and more."""
+"""Wraps node handlers for the message queue: async tasks, batching, taps and completion reports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Repairs to a run that need no deployment: restart a node, pause a tab, change a limit."""
+"""Self-healing actions that need no redeployment: restart a node, pause a tab, change a limit."""
 
 from collections.abc import Callable
 from typing import Any

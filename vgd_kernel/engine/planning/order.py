@@ -1,4 +1,4 @@
-"""Message ordering: the same as Node-RED's, with shortcuts only where they are unobservable.
+"""Finds the switch nodes that can take a shortcut without changing Node-RED's message order.
 
 The rule: **deliveries are handled in the order of the run's single queue, so a node sees the
 effects of all earlier deliveries and of no later ones.** It covers anything that two nodes can

@@ -1,4 +1,4 @@
-"""`decide`, the one function that says how far a run is and whether it has succeeded.
+"""Decides a run's state and whether it has succeeded, and collects its unhandled errors.
 
 A flow is a *batch* if no node listens or repeats. A run fails if a node was skipped, could not
 start or still waits for an input, or if an error reached neither a *catch* node nor a caller nor

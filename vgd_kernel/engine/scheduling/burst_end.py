@@ -1,4 +1,4 @@
-"""Finds the last messages of a burst, at no cost for the others.
+"""Tracks the last messages of a burst through the queue, without slowing down the others.
 
 The queue handles a burst one wire at a time, so what the last entries cause becomes the last
 entries again. Two marks enclose them: the first announces them, and the second moves both marks to

@@ -1,4 +1,4 @@
-"""Tracks changes to a run's node states and contexts, so that they can be persisted.
+"""Detects changes to a run's node states, contexts and held messages, and persists them.
 
 Nodes modify their state in place, so each scan encodes the states and compares digests. In context
 stores, a scan covers only the keys that were set, or read as containers, since the previous scan

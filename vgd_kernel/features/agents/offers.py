@@ -1,4 +1,4 @@
-"""Settings and interfaces of offers: a flow's tools at one address, by MCP, A2A or HTTP.
+"""Settings and interfaces of *offers*, which publish a flow's tools over MCP, A2A or HTTP.
 
 An *offer* node names the nodes that it offers. Each call becomes a message that leaves such a node
 and comes back to the offer by a *link out* node in return mode, also after a restart.

@@ -1,4 +1,4 @@
-"""Adds up the usage of a drawn graph's model steps, and carries a truncation on to later steps.
+"""Sums token usage over a drawn graph's steps, and passes the ``truncated`` flag to later steps.
 
 A message lists each answer that led to it under a unique key, so that those from before a fork
 count once where its branches meet.

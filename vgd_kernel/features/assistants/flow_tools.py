@@ -1,4 +1,4 @@
-"""The tools that build a flow. ``vgd mcp`` gives them a server's client, the Assistant a draft."""
+"""Tools for models to read and edit a flow, on a server (``vgd mcp``) or a draft (Assistant)."""
 
 from __future__ import annotations
 

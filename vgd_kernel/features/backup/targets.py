@@ -1,4 +1,4 @@
-"""Maps the parts of an archive to restore destinations, and checks those.
+"""Chooses where each part of a backup is restored, and refuses occupied destinations.
 
 A path from the archive is never written without the user's consent. A part goes below the chosen
 folder, to the account's state folder, or where ``--move`` says.

@@ -1,4 +1,4 @@
-"""Creates the catalog and the palette manager from settings (entry point ``vgd.guests``)."""
+"""Creates the npm node catalog (entry point ``vgd.guests``) and palette manager from settings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Lets runs give function nodes to Node-RED's runtime."""
+"""Tells a run whether Node-RED's runtime is available for function nodes, and if not, why."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A Node.js process for the functions of ``settings.js`` that guard what Python serves.
+"""Runs the middleware and login functions of ``settings.js`` in Node.js, for Python's routes.
 
 It is separate from the one that runs flows, because logins must work while flows are stopped. While
 it is down, every request that needs it is refused.

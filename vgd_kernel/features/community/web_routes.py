@@ -1,4 +1,4 @@
-"""The routes of Node-RED's runtime on the flows' port, as ``scripts/web.js`` reports them."""
+"""Registers the HTTP routes of Node-RED's runtime (from ``scripts/web.js``) on the flows' port."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Locks a revision's Python environment at deploy time, and supplies it to workers."""
+"""Locks a revision's Python environment at deploy time, stores it, and supplies it to workers."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The card file through which an embedded worker announces itself before it joins Dask.
+"""Announces an embedded worker to its server through a file (its *card*), before it joins Dask.
 
 Importing Dask and registering with its scheduler take longer than the rest of a worker's startup,
 and flows need neither. The card contains a token, so only its owner may read the file.

@@ -1,4 +1,4 @@
-"""Per-device environment variables and secrets of a group. Pure.
+"""Per-device environment variables and secrets of a deployment to a device group. No I/O.
 
 They are part of a revision, so they roll out and roll back with it. A stored revision has only
 references into the secret store, and the order for a device resolves only that device's own.

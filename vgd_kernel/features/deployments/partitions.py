@@ -1,4 +1,4 @@
-"""Splits a flow into partitions that run on separate workers, joined by crossings.
+"""Splits a flow into partitions for separate workers, and checks that they can be replicated.
 
 A partition is a complete flow document. A wire or link into another partition becomes a crossing:
 the source's partition gets a hidden ``wire out`` node with the crossing's ID, wired to the same

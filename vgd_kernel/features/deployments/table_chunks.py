@@ -1,4 +1,4 @@
-"""Encodes held messages with arrays or tables for a replica's state, in the wire format."""
+"""Serializes held messages that contain arrays or tables, to save and restore a replica's state."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Documents as they travel in messages, and the services that read, embed and store them.
+"""The format of documents in messages, and the interfaces that read, embed and store them.
 
 A document is a dict, so that every node can work on it::
 
@@ -7,7 +7,7 @@ A document is a dict, so that every node can work on it::
 ``source`` says where it came from and is its identity in a store. A *passage* is a document that a
 search returned; it also has ``citation``, ``distance`` and ``score``.
 
-The services block: nodes call them in a workplace, never on the loop.
+The services block: nodes call them on a dedicated thread, never on the event loop.
 """
 
 import re

@@ -1,4 +1,4 @@
-"""The `EdgeFiles` service: opens outbox and cache files, and serializes their messages."""
+"""The on-disk LRU cache, and the `EdgeFiles` service that opens cache and outbox files."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Serves an offer over A2A: the card, JSON-RPC at ``/a2a`` and HTTP+JSON at ``/a2a/rest``."""
+"""Serves published tools over A2A: agent card, JSON-RPC (``/a2a``), HTTP+JSON (``/a2a/rest``)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The protocol-independent response to an incoming call, and the input that it asks for."""
+"""Builds the response to a published tool's call, and parses the input that its caller supplies."""
 
 from __future__ import annotations
 

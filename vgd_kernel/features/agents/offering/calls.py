@@ -1,4 +1,4 @@
-"""An offer's state, and its open calls: dispatch, timeouts, questions, persistence, completion.
+"""Manages incoming calls to published tools: dispatch, timeouts, persistence, history, logging.
 
 A call is a message whose ``_linkSource`` names the offer's node, so its answer finds the way back
 even when a question has carried the message over a restart. A call that must outlive the process

@@ -1,4 +1,4 @@
-"""Authentication, origin checks and rate limiting for all protocols of an offer.
+"""Authentication, origin checks and rate limiting for published tools, in all protocols.
 
 A *token* is a JWT (RFC 7519, HS256) with a caller name and an expiry, signed with the offer's key.
 A *pass* is a token for a user whom the Jupyter server has authenticated. It is signed with a secret

@@ -1,4 +1,4 @@
-"""Serves an offer over HTTP: ``POST /tools/NAME``, ``/calls/ID`` for questions, and OpenAPI."""
+"""Serves published tools over HTTP: ``POST /tools/NAME``, ``/calls/ID`` for questions, OpenAPI."""
 
 import asyncio
 import contextlib

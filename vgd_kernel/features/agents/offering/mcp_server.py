@@ -1,4 +1,4 @@
-"""Serves an offer as an MCP server over Streamable HTTP, in all versions that the SDK supports."""
+"""Serves published tools over MCP's Streamable HTTP, in all versions that the SDK supports."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The ASGI entry point of an offer: authenticates requests and routes them to MCP, A2A or HTTP."""
+"""The ASGI app for published tools: authenticates requests, and routes them to MCP, A2A or HTTP."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The router's `Link`: runs calls with timeouts, retries, a breaker and user questions."""
+"""The router's link to one target: credentials, timeouts, retries, circuit breaker, sign-ins."""
 
 from __future__ import annotations
 

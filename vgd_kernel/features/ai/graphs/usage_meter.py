@@ -1,4 +1,4 @@
-"""Counts, limits and checks the answers of the models that a written graph or a tool calls."""
+"""A LangChain callback that meters, limits and checks model calls in coded graphs and tools."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Records the model requests of each tool call and chat turn, since messages lose their usage."""
+"""Attributes token usage and truncation to tool calls and chat turns, since messages lose both."""
 
 from collections.abc import Mapping
 

@@ -1,4 +1,4 @@
-"""The conversations of a running *chat in* node: the stored turns, and those being answered."""
+"""The conversations of a running *chat in* node: stored turns, open turns and file uploads."""
 
 from __future__ import annotations
 

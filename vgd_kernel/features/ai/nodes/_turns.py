@@ -1,4 +1,4 @@
-"""Converts messages to model input: text, images and the untrusted flag."""
+"""Converts messages to model input (text, images, untrusted flag), and renumbers citations."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`Flow` methods for AI nodes: chats, LangGraph import and export, and keys as plain fields."""
+"""Adds `Flow.chat` and `Flow.to_langgraph`; lets `Flow` take graphs, API keys and Python tools."""
 
 from __future__ import annotations
 

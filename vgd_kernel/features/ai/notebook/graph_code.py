@@ -1,4 +1,4 @@
-"""Converts a graph or a LangChain tool to nodes that import it or repeat what built it."""
+"""Converts a LangGraph graph or LangChain tool to node fields with code to import or rebuild it."""
 
 from __future__ import annotations
 

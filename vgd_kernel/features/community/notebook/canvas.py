@@ -1,4 +1,4 @@
-"""The palette manager of a canvas in a notebook: the kernel answers, or the server for a space."""
+"""Answers a notebook canvas's palette manager requests, or forwards them to a space's server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""``vgd rollout status|finish|abort|history``: follow and end rollouts, and list revisions."""
+"""``vgd rollout status|finish|abort|history``, and rollout helpers that other commands share."""
 
 from __future__ import annotations
 

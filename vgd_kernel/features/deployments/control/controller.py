@@ -1,4 +1,4 @@
-"""The controller, which executes the placement machine's decisions over links to workers."""
+"""Executes the placement state machine's decisions by sending commands to workers."""
 
 from __future__ import annotations
 

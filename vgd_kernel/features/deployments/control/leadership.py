@@ -1,4 +1,4 @@
-"""Leadership: a server's right to give orders to workers. A single server always has it.
+"""Lets a server command workers only while it is the leader. A single server always is.
 
 In a group of servers, one has it while it holds the term (`features/servers/term`). Once the term
 lapses, that server renews no lease and sends no order. So one lease after its own term began, the

@@ -1,4 +1,4 @@
-"""Builds and sends the orders that start, follow or stop a replica on a worker."""
+"""Builds and sends the commands (*orders*) that start, follow or stop a replica on a worker."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The server's end of the connections that workers dial, and the relay for wires between them.
+"""Accepts the connections that workers open to the server, and relays messages between workers.
 
 A worker sends its card. On request, the server tries to reach it directly and reports the result.
 The worker then disconnects, or names a pace and becomes a *device*, whose links are streams of this

@@ -1,4 +1,4 @@
-"""Computes a replica's wiring: the peers of its wires to and from other replicas.
+"""Computes a replica's *wiring*: the other replicas that it sends to and receives from.
 
 The format is ``{"out": [{"crossing", "peers", "key"}], "in": [CROSSING], "senders": {KEY:
 WORKER}}``. It is sent with the start order, and again whenever another replica moves. A crossing to

@@ -1,4 +1,4 @@
-"""The local mesh member, which listens, exchanges greetings, and sends and serves requests.
+"""This process's member of the peer-to-peer mesh: listens, greets peers, sends and serves RPCs.
 
 `discovery` decides which members to find and probe, and `paths` connects to them.
 """

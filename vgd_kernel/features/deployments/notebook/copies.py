@@ -1,4 +1,4 @@
-"""Finds the deployments that were made from a flow, for its canvas."""
+"""Finds the deployments made from a flow, and decides what a new revision must restart."""
 
 from __future__ import annotations
 

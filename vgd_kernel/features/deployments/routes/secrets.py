@@ -1,4 +1,4 @@
-"""Audit log entries for changed secrets, labeled with their nodes' names in deployments."""
+"""Describes secret changes for the audit log, labeled with the names of their deployed nodes."""
 
 from __future__ import annotations
 

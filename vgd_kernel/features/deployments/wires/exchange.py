@@ -1,4 +1,4 @@
-"""The exchange: a worker's one port for the messages of wires to and from other workers."""
+"""`Exchange`: a worker's single port for sending messages to other workers and receiving theirs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The wire protocol: the header frame of every message between a sender and a receiver.
+"""Defines and encodes the header frames of the protocol that carries messages between workers.
 
     sender                                  receiver
     Open(channel, lane, epoch, sender)  ->

@@ -1,4 +1,4 @@
-"""One lane of a wire, from this worker to one receiving replica; it drives an `Outlet`."""
+"""`Lane`: sends a wire's messages in order to one remote replica; does the I/O for an `Outlet`."""
 
 from __future__ import annotations
 

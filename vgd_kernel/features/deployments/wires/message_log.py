@@ -1,4 +1,4 @@
-"""The messages of one lane in a `DurableLog`, written and read in a thread."""
+"""Stores the messages for one remote replica in a `DurableLog`, written and read in a thread."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The receiving end of one wire; it drives an `Inlet`."""
+"""Unpacks and delivers a wire's messages from other workers; does the I/O for an `Inlet`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Connects a run to its incoming and outgoing wires.
+"""Connects a run to the wires that carry its messages to and from other workers.
 
     wires = RunWires(exchange, "plant", epoch=3)
     wires.lead(crossing, [Peer(…)])           # for each that begins here; again when it is moved

@@ -1,4 +1,4 @@
-"""The sending end of one wire, with a lane to each replica of the receiving part."""
+"""The sending end of a wire between workers; distributes messages to the receiving replicas."""
 
 from __future__ import annotations
 

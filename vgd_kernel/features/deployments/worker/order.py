@@ -1,4 +1,4 @@
-"""The order with which a server starts or updates a replica on a worker."""
+"""`Order`: the request with which a server starts or updates a replica on a worker."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""One flow on a worker's disk: its order, encrypted by AES-GCM, and its state."""
+"""Saves a replica's start request (encrypted with AES-GCM) and its state on the worker's disk."""
 
 from __future__ import annotations
 

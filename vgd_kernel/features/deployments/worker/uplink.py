@@ -1,4 +1,4 @@
-"""The worker's end of the connection that it dials; `control.uplinks` describes the protocol.
+"""The worker's outgoing connection to its server; `control.uplinks` describes the protocol.
 
 It runs in a dedicated thread, so a worker whose event loop is blocked is busy rather than lost.
 """

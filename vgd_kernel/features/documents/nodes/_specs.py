@@ -1,4 +1,4 @@
-"""Spec constants, form fields and status text that the document nodes share."""
+"""Constants, form fields, status text and unread-file reporting that the document nodes share."""
 
 from collections.abc import Sized
 from typing import Any

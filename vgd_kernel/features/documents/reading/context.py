@@ -1,4 +1,4 @@
-"""The state of reading one file: its options, its gaps, and the limits on what it contains."""
+"""`ReadContext`: the options, unread parts, and size and nesting limits while one file is read."""
 
 from __future__ import annotations
 

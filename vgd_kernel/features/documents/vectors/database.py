@@ -1,7 +1,7 @@
 """A vector store's SQLite file: connections, schema, transactions and error messages.
 
-``vgd_chunks`` is the truth. Triggers keep the word index, the index of metadata and the counters of
-a collection in step with it, whoever writes. The indexes of vectors catch up by these counters.
+``vgd_chunks`` is the source of truth. Triggers keep the word index, the metadata index and a
+collection's counters in sync with it for any writer. Vector indexes catch up by these counters.
 
 Connections are always apsw's. Many Pythons (pyenv's, macOS's) cannot load extensions into their own
 ``sqlite3``, and one SQLite everywhere means one behaviour everywhere.

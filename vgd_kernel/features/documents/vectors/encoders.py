@@ -1,4 +1,4 @@
-"""Models that run in this process: sentence embeddings and cross-encoders, and their files.
+"""Downloads and runs local sentence embedding and cross-encoder (reranking) models.
 
 Texts go through the network one at a time. Without padding that is as fast as batches on a CPU and
 needs a fraction of their memory; and with int8, whose scale is taken from the whole batch, it is
