@@ -5,11 +5,14 @@ import pickle
 import subprocess
 import sys
 from importlib.util import find_spec
+from pathlib import Path
 
 import pytest
 
 from vgd_kernel._moved_modules import moved, renamed
 from vgd_kernel.model import installed
+
+ROOT = Path(__file__).parents[2]
 
 
 def test_every_row_of_the_table_leads_to_modules_that_exist():
@@ -115,3 +118,12 @@ def test_an_old_path_has_the_names_that_it_had():
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
 
     assert (load_beside, Desk, doubt) == (import_in_background, CanvasBackend, field_warning)
+
+
+@pytest.mark.integration
+def test_every_module_of_the_last_release_has_a_home():
+    listing = ("git", "ls-tree", "-r", "--name-only", "--full-tree", "9f3c9dd7", "vgd_kernel")
+    files = subprocess.check_output(listing, cwd=ROOT, text=True).split()
+    gone = [name for name in files if name.endswith(".py") and not (ROOT / name).exists()]
+    modules = {name[:-3].removesuffix("/__init__").replace("/", ".") for name in gone}
+    assert sorted(name for name in modules - moved().keys() if not find_spec(name)) == []

@@ -366,6 +366,44 @@ async def test_arrows_threads_do_not_keep_the_folder_of_a_run(launch, root):
     assert pd.read_parquet("parts")["v"].tolist() == [4]
 
 
+@per_thread
+@pytest.mark.integration
+async def test_polars_finds_the_files_of_its_caller_wherever_its_threads_are(launch, root):
+    import polars as pl
+
+    assert pl.read_csv("t.csv")["place"].item() == "root"
+    flow = await launch("a", python("pl.read_csv('t.csv')['place'].item()", "import polars as pl"))
+    assert await flow.ask() == "a"
+    pl.scan_csv("t.csv").sink_csv("copy.csv")
+    assert (root / "copy.csv").read_text() == (root / "t.csv").read_text()
+
+
+@per_thread
+@pytest.mark.parametrize(
+    ("call", "warnings"),
+    [("duckdb.read_csv", 1), ("duckdb.connect().read_csv", 0), ("joblib.Parallel(2)", 1)],
+)
+async def test_files_in_a_pool_of_the_whole_process_get_a_warning(launch, call, warnings):
+    flow = await launch("a", python(f"{call}('t.csv')"))
+    await flow.run.idle()
+    assert sum("whose workers stay" in text for text in flow.logs) == warnings
+
+
+async def test_an_alias_stands_for_the_own_module_during_and_after_a_run(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    flow = await launch("a", python("own_code.PLACE", "import own_code"))
+    assert await flow.ask() == "a"
+    import own_code
+
+    try:
+        own_code.PLACE = "changed"
+        assert (own_code.PLACE, await flow.ask()) == ("changed", "a")
+        await flow.run.stop()
+        assert own_code.PLACE == sys.modules["own_code"].PLACE == "changed"
+    finally:
+        sys.modules.pop("own_code", None)
+
+
 async def test_missing_inputs_are_named_before_the_first_message(launch):
     code = "import absent, own_code, json\nopen('no.txt'); open('t.txt'); open('new.txt', 'w')"
     flow = await launch("a", {"type": "python", "code": code}, checks_inputs=True)

@@ -218,3 +218,12 @@ def test_a_script_that_ends_before_its_batch_is_warned():
 def test_a_wire_from_an_output_that_does_not_exist_is_reported():
     flow = flow_of(node("sort", "sort rows") | {"wires": [[], ["out"]]}, node("out", "debug"))
     assert [each.field for each in flow.check() if "no such output" in each.seen] == ["wires.1"]
+
+
+def test_a_stopped_run_no_longer_listens():
+    flow = Flow("clock")
+    flow.inject(1, repeat=3600).debug()
+    with flow.run() as run:
+        run.wait()
+        assert run.verdict().state == "listening"
+    assert str(run.verdict()) == "Stopped"

@@ -18,7 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import machinery
-from importlib.util import module_from_spec, resolve_name
+from importlib.util import find_spec, module_from_spec, resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -93,8 +93,8 @@ class FolderModules:
         if self._is_installed(name):
             if spec.loader is not None and home == own:
                 self._warn(
-                    f"{spec.origin} was not imported because an installed package is also named "
-                    f"{name}. Rename the module."
+                    f"{spec.origin} was not imported because an installed package or a module on "
+                    f"sys.path is also named {name}. Rename the module."
                 )
             return None
         if not own.is_dir():
@@ -245,10 +245,9 @@ class _Alias(ModuleType):
         name: str = super().__getattribute__("__name__")
         if attribute != "__spec__" and (modules := _modules_with(name)):
             return getattr(modules.load(name), attribute)
-        if name not in _process_modules and not attribute.startswith("__"):
-            _import_for_process(name)
-        if name in _process_modules and attribute != "__spec__":
-            return getattr(_process_modules[name], attribute)
+        own = _process_module(name, may_import=not attribute.startswith("__"))
+        if own is not None and attribute != "__spec__":
+            return getattr(own, attribute)
         return super().__getattribute__(attribute)
 
     def __setattr__(self, attribute: str, value: Any) -> None:
@@ -257,10 +256,21 @@ class _Alias(ModuleType):
             return
         if modules := _modules_with(name):
             setattr(modules.load(name), attribute, value)
-        elif name in _process_modules:
-            setattr(_process_modules[name], attribute, value)
+        elif own := _process_module(name, may_import=not attribute.startswith("__")):
+            setattr(own, attribute, value)
         else:
             super().__setattr__(attribute, value)
+
+
+def _process_module(name: str, *, may_import: bool) -> ModuleType | None:
+    """Return the module that code outside of runs means, also by an alias of a stopped run."""
+    if type(module := sys.modules.get(name)) is _Alias:
+        if may_import and name not in _process_modules:
+            _import_for_process(name)
+        return _process_modules.get(name)
+    if module is None and may_import and find_spec(name.partition(".")[0]):
+        return importlib.import_module(name)
+    return module
 
 
 def _import_for_process(name: str) -> None:

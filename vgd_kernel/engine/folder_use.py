@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import os
+import re
 import socket
 import threading
 from collections.abc import Callable, Coroutine, Iterator
@@ -21,9 +22,12 @@ from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.runtime.folders import Input
 from vgd_kernel.model.telemetry.faults import Fault
-from vgd_kernel.system import patches
+from vgd_kernel.system import patches, thread_directory
 
 ResultT = TypeVar("ResultT")
+
+_SHARED_POOL = re.compile(r"\b(?:duckdb\.(?!connect\b)\w+|Parallel)(?=\()")
+"""Calls of DuckDB's default connection and of joblib, whose workers serve the whole process."""
 
 
 class FolderUse:
@@ -81,6 +85,15 @@ class FolderUse:
                     f"libraries resolve relative paths from {Path.cwd()}. Use absolute paths with "
                     "those, or run the node in a process."
                 )
+        elif str(folder.path) != thread_directory.directory():
+            for node in (plan.nodes[id] for id in configs if configs[id].uses_folder()):
+                match = _SHARED_POOL.search(" ".join(map(str, _settings(node.entry))))
+                if match and getattr(node.config, "run_in", "") != "process":
+                    folder.warn(
+                        f'Node "{node.label}" uses {match[0]}, whose workers stay in the folder '
+                        "where they were first used. Relative paths in it may find another "
+                        "folder's files, also outside this flow. Run the node in a process."
+                    )
         if folder.former:
             _locate_outputs(folder, plan)
         if folder.checks_inputs or folder.former:

@@ -11,6 +11,7 @@ import logging
 import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import TracebackType
@@ -223,8 +224,12 @@ class LiveRun(ExtendedRun):
         return self._running
 
     def verdict(self) -> Verdict:
-        """Return whether the flow is ready, running, listening, finished or failed, and why."""
-        return engine_loop().call(self._run.verdict) if self._running else self._run.verdict()
+        """Return whether the flow is ready, running, listening, finished, failed or stopped."""
+        if self._running:
+            return engine_loop().call(self._run.verdict)
+        verdict = self._run.verdict()
+        has_ended = verdict.state in ("finished", "failed")
+        return verdict if has_ended else replace(verdict, state="stopped")
 
     def send(self, node: str | NodeId, msg: Message | Any = None) -> None:
         """Send a message to a node.
@@ -757,9 +762,7 @@ class LiveRun(ExtendedRun):
     def _state(self) -> str:
         if self._running and not self._run.is_idle:  # a node may be blocking the engine's thread
             return "running"
-        verdict = self.verdict()
-        has_ended = verdict.state in ("finished", "failed")
-        return str(verdict).lower() if self._running or has_ended else "stopped"
+        return str(self.verdict()).lower()
 
     def _step_warnings(self) -> str:
         events = (event for event in tuple(self._events) if isinstance(event, LogRecord))

@@ -7,9 +7,11 @@ ordinary alternative, and list it in ``notebooks/reference/process-changes.md``.
 from __future__ import annotations
 
 import builtins
+import glob
 import importlib
 import io
 import os
+import re
 import sys
 import threading
 import time
@@ -27,6 +29,7 @@ if TYPE_CHECKING:
 
 
 _ARROW_RESOLVER = "_resolve_filesystem_and_path"
+_POLARS_RESOLVER = "normalize_filepath"
 _SLEEP_SLICE_S = 0.1
 _IRI_GRAMMAR = "rfc3987_syntax"
 _VFS_NAME = "vgd-shared-locks"
@@ -117,16 +120,30 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
         yield
 
 
-def make_arrow_paths_absolute() -> None:
-    """Let the loaded modules of pyarrow resolve a relative path in the thread that passes it.
+def make_library_paths_absolute() -> None:
+    """Let pyarrow and polars, if loaded, resolve a relative path in the thread that passes it.
 
-    Condition: a thread has its own working directory. Reason: Arrow opens the files of a dataset
-    in its own threads, which keep the directory that they started in. So this is never undone.
+    Condition: a thread has its own working directory. Reason: they open files in their own
+    threads, which keep the directory that they started in. So this is never undone.
     """
+    normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
+    if normalize is not None and not isinstance(normalize, partial):
+        for name, module in tuple(sys.modules.items()):
+            if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
+                setattr(module, _POLARS_RESOLVER, partial(_absolute_in_polars, normalize))
     for name in ("pyarrow.fs", "pyarrow.parquet.core"):
-        resolve = getattr(module := sys.modules.get(name), _ARROW_RESOLVER, None)
+        resolve = getattr(arrow := sys.modules.get(name), _ARROW_RESOLVER, None)
         if resolve is not None and not isinstance(resolve, partial):
-            setattr(module, _ARROW_RESOLVER, partial(_absolute_in_arrow, resolve))
+            setattr(arrow, _ARROW_RESOLVER, partial(_absolute_in_arrow, resolve))
+
+
+def _absolute_in_polars(normalize: Callable[..., str], /, *arguments: Any, **named: Any) -> str:
+    path = normalize(*arguments, **named)
+    if re.match(r"(\w+:)?/", path):  # absolute, or a URL
+        return path
+    folder = os.getcwd()  # noqa: PTH109
+    # polars would take the folder's name for a pattern
+    return path if glob.has_magic(folder) else f"{folder}/{path}"
 
 
 def _absolute_in_arrow(resolve: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:

@@ -56,7 +56,7 @@ def change(path: str) -> str:
     unshare = _unshare()
     if unshare is None or unshare(_CLONE_FS):
         return directory()
-    patches.make_arrow_paths_absolute()
+    patches.make_library_paths_absolute()
     with contextlib.suppress(OSError):
         os.chdir(path)
         return path

@@ -17,7 +17,7 @@ from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.model.telemetry.faults import Fault
 
-State = Literal["ready", "running", "listening", "finished", "failed"]
+State = Literal["ready", "running", "listening", "finished", "failed", "stopped"]
 
 NOTHING_RAN = (
     "No node ran, because nothing sent a message. Start the flow with a source, such as an inject "
@@ -61,6 +61,7 @@ class Verdict:
     Attributes:
         state: ``ready`` until something is sent; ``running`` while there is work; ``listening``
             while it is idle and a source can still send; else ``finished`` or ``failed``.
+            A notebook's run that was stopped before it got that far is ``stopped``.
         failures: Why the run does not succeed, at most one for each node. A run that is still
             running or listening may have some already.
         duration_s: How long the latest work took.
