@@ -87,7 +87,7 @@ class FakeContext(CooperationMixin):
         self.flow_id = "tab"
         self.run_id = self.run_name = "run"
         self.only_receiver: Callable[[Message], Any] | None = None
-        self.completion_heard = self.has_virtual_time = True
+        self.completion_heard = True
         self.order_is_seen = self.may_defer = False
         self.failures_are_read = True
         self.wire_counts = (1,) * outputs

@@ -7,14 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from vgd_kernel.engine import RunOptions, start
-from vgd_kernel.equipment import make_services
-from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.engine import RunOptions
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.nodes.function.function import Function
-from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
-from vgd_kernel.settings import Settings
 from vgd_kernel.testing import run_node
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
@@ -86,32 +82,3 @@ net.connect({ ...msg.to, lookup }).on('data', data => node.send({ payload: Strin
 async def test_code_does_not_start_below_the_level_that_the_policy_demands():
     with pytest.raises(FlowInvalidError, match="JavaScript does not run inside it"):
         await confined("for (;;) return msg;", [{}], policy={"least_level": "namespaces"})
-
-
-@pytest.mark.parametrize("libs", [[], [{"var": "os", "module": "os"}]])
-async def test_no_call_blocks_the_loop_while_the_process_starts(libs, monkeypatch):
-    call, were_running = FunctionSidecar._call, []
-
-    def watched_call(self, *arguments):
-        were_running.append(self._process is not None and self._process._has_answered)
-        return call(self, *arguments)
-
-    monkeypatch.setattr(FunctionSidecar, "_call", watched_call)
-    code = "while (msg.payload === 'loop'); return msg"
-    entries = [
-        {"id": "f", "type": "function", "func": code, "libs": libs, "wires": [["out"]]},
-        {"id": "out", "type": "debug"},
-    ]
-    services = {**make_services(Settings()), Policy: Policy(confined=True, cpu_s=0.3)}
-    run, payloads = (
-        await start(FlowDocument(entries), installed(), RunOptions(services=services)),
-        [],
-    )
-    try:
-        run.tap("out", lambda msg: payloads.append(msg["payload"]))
-        for payload in ("a", "loop", "b"):
-            run.send("f", {"payload": payload})
-        assert await run.idle(120)
-    finally:
-        await run.stop()
-    assert (payloads, set(were_running)) == (["a", "b"], {True})

@@ -27,7 +27,6 @@ from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuest
 from vgd_kernel.engine.execution.world import Closer, World
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
-from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
@@ -161,10 +160,6 @@ class NodeContext(CooperationMixin):
     @property
     def run_id(self) -> str:
         return self._world.run_id
-
-    @property
-    def has_virtual_time(self) -> bool:
-        return not isinstance(self._world.clock, LoopClock)
 
     @property
     def completion_heard(self) -> bool:

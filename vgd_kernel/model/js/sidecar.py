@@ -61,9 +61,6 @@ class ConfinedSidecar(Sidecar, Protocol):
 
     overstep: Violation
 
-    async def start(self) -> None:
-        """Start the process, and wait until it answers or has ended."""
-
     def end(self, reason: str, kind: Violation) -> None:
         """Kill the process, and pass the reason to the listener."""
 

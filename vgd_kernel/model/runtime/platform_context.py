@@ -56,10 +56,6 @@ class PlatformContext(Context, Protocol):
         """The name of the flow or deployment replica. It is stable across restarts."""
 
     @property
-    def has_virtual_time(self) -> bool:
-        """Whether timers follow the clock of a test, which does not wait for other processes."""
-
-    @property
     def completion_heard(self) -> bool:
         """Whether `done` has any listener."""
 

@@ -21,7 +21,6 @@ from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs
 from vgd_kernel.nodes.function._javascript.host import Answers
-from vgd_kernel.nodes.function._javascript.isolate import RUNNING
 from vgd_kernel.nodes.function._javascript.sidecar import (
     SharedSidecar,
     SidecarFunction,
@@ -62,13 +61,13 @@ class ConfinedFunction(SidecarFunction):
         """Start the process and load the code.
 
         Raises:
-            ExpressionError: The code does not parse.
+            ExpressionError: The code does not parse, or a module did not load.
             SandboxError: This machine cannot confine it as well as the policy demands.
         """
         self._policy = policy
         self._asks_for_contexts = runs_in_nodejs(config.libs, ctx.service, confined=True)
         self._deadlines: dict[int, Timer] = {}
-        self._is_dormant = self._is_launching = False
+        self._is_dormant = False
         super().__init__(config, ctx)
 
     def _engine(self) -> tuple[JavaScript, Bridge]:
@@ -104,22 +103,9 @@ class ConfinedFunction(SidecarFunction):
         return True
 
     def _begin(self) -> None:
-        if not (self._is_launching or self._ctx.has_virtual_time):
-            RUNNING[self._key], self._is_launching, self._ready = self, True, False
-            self._ctx.report_starting("starting its sandbox")
-            self._ctx.spawn(self._launch())
-            return
         super()._begin()
-        if self._ready and self._is_launching:
-            self._ctx.report_ready()
-        elif self._is_defined and not (self._ready or self._failed):
+        if self._is_defined and not (self._ready or self._failed):
             self._set_deadline(_START)
-
-    async def _launch(self) -> None:
-        """Load the code once the process answers, because a call would block the event loop."""
-        await self._process.start()
-        super()._start_again()
-        self._is_launching = False
 
     def _flush(self) -> None:
         bridge = self._bridge
@@ -159,7 +145,7 @@ class ConfinedFunction(SidecarFunction):
     def _start_again(self) -> None:
         """Start a new process only when there is something for it to do."""
         self._is_dormant = not (self._queue or self._config.is_source() or self._config.finalize)
-        if not (self._is_dormant or self._is_launching):
+        if not self._is_dormant:
             super()._start_again()
 
     def receive(self, msg: Message) -> None:

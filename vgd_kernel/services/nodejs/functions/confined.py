@@ -61,12 +61,6 @@ class ConfinedProcess(FunctionSidecar):
         self._endings: set[asyncio.Future[Ending]] = set()
         self._begin_budget(LOAD_CPU_S)
 
-    async def start(self) -> None:
-        """Start the process, and wait until it answers or has ended."""
-        if self._process is None:
-            self._start()
-        await self._ask_for_rest()
-
     def provide(self, name: str) -> None:
         """Give an isolate a part of Node.js's library."""
         if self._is_isolate:
