@@ -306,7 +306,8 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         if rounded:
             typed.rule.caveat = f"has numbers such as {rounded}, which were rounded to {forced}"
     elif forced == "day":
-        local = pc.local_timestamp(typed.values)
+        # Arrow 18 cannot do this with a zone such as -05:00
+        local = pa.chunked_array([pa.array(typed.values.to_pandas().dt.tz_localize(None))])
         typed.values = local.cast(pa.date32())
         if count(pc.not_equal(pc.floor_temporal(local, unit="day"), local)):
             typed.rule.caveat = "has times of day, which were dropped. The type date keeps them"
@@ -434,7 +435,7 @@ def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
         return text
     rule.steps[:0] = [TRIM] * is_trimmed + [NARROW] * is_wide
     is_left_out = pc.and_(values.is_null(), texts.is_valid())
-    places = pc.indices_nonzero(is_left_out)
+    places = pc.indices_nonzero(is_left_out.combine_chunks())  # Arrow 18 crashes without a chunk
     left_out = texts.filter(is_left_out)
     rule.blanks = pc.unique(left_out).to_pylist()
     is_misfit = pc.invert(_is_among(left_out, NULL_MARKERS | {""}))
