@@ -664,7 +664,8 @@ def odd_type(result: Any, at: int) -> str:
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
     if oid == _NUMERIC and result.ftable(at):  # it is stored, so it is no quotient
-        return "DECIMAL"
+        scale = (result.fmod(at) - 4) & 0xFFFF  # too large if it is negative or not declared
+        return f"DECIMAL(38, {scale})" if scale <= 38 else "DECIMAL"
     if oid == _CHAR and any(cell.endswith(b" ") for cell in cells):
         return "CHAR"
     if oid in _INTERVALS and any(b"mon" in cell or b"year" in cell for cell in cells):

@@ -8,7 +8,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from itertools import takewhile
+from itertools import repeat, takewhile
 from typing import Any
 
 from vgd_kernel.features.sql.model import Database, Result, SqlError
@@ -107,8 +107,8 @@ class Fetched:
     def _long_decimals(self, dialect: str) -> Iterator[str]:
         """Yield the columns with fractions that a float would round, apart from quotients."""
         for at, name in enumerate(_distinct(self.columns) if isinstance(self.rows, list) else ()):
-            may_be_quotient = (
-                dialect == "postgresql" and "DECIMAL" not in self.declared[at : at + 1]
+            may_be_quotient = dialect == "postgresql" and "DECIMAL" not in "".join(
+                self.declared[at : at + 1]
             )
             scale = _QUOTIENT_SCALE if may_be_quotient else math.inf
             cells = (row[at] for row in self.rows if row[at] is not None)
@@ -136,7 +136,9 @@ class Fetched:
             shaped = _arrow(columns, self._columns_of(rows, database)) if is_list else rows
         else:
             cells = self._columns_of(rows, database)
-            cells[: len(self.declared)] = map(_typed_if_empty, cells, self.declared)
+            cells[: len(self.declared)] = map(
+                _typed_if_empty, cells, self.declared, repeat(database)
+            )
             shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
@@ -253,7 +255,7 @@ _QUOTIENT_SCALE = 12
 
 _NATIVE_TYPES = frozenset({int, float, str, bytes, bool, date, datetime, time, timedelta, Decimal})
 _EMPTY = {
-    r"\w*INT(EGER)?$": "int64", "DOUBLE|REAL": "double", "TEXT|(VAR)?CHAR": "large_string",
+    r"\w*INT(EGER)?$": "int64", "DOUBLE|REAL|DECIMAL": "double", "TEXT|(VAR)?CHAR": "large_string",
     "BOOLEAN$": "bool", "DATE$": "date32", "TIMESTAMP$": "timestamp[us]",
 }  # fmt: skip
 _PARSERS: dict[str, Callable[[Any], Any]] = {
@@ -284,11 +286,14 @@ def restored(cells: list[Any], declared: str) -> list[Any]:
         return cells
 
 
-def _typed_if_empty(cells: Any, declared: str) -> Any:
+def _typed_if_empty(cells: Any, declared: str, database: Database) -> Any:
     """Return a column without values in its declared type, as on the days when it has some."""
     import pyarrow
 
     kind = next((kind for start, kind in _EMPTY.items() if re.match(start, declared.upper())), "")
+    if match := re.match(r"(?i)(?:DECIMAL|NUMERIC)\D*\d+, ?([12]?\d)\)", declared):
+        exact = pyarrow.decimal128(38, scale := int(match[1]))
+        kind = "int64" if not scale else exact if database.exact_decimals else "double"
     is_empty = kind and isinstance(cells, list) and all(cell is None for cell in cells)
     return pyarrow.nulls(len(cells), kind) if is_empty else cells
 

@@ -8,6 +8,7 @@ from sql_nodes import Desk, call
 
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, to_arrow
 
 LONG = Decimal("12345678901234567.89")
 FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
@@ -70,3 +71,25 @@ def test_columns_without_values_have_their_declared_types(stack, url, engine, ro
     sql = f"INSERT INTO @ VALUES (1, NULL); SELECT * FROM @ LIMIT {rows}"
     table = desk.rows(sql, output="dataframe")
     assert table.dtypes.tolist() == pd.DataFrame({"id": [1], "name": ["a"]}).dtypes.tolist()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("if_exists", ["append", "replace", "fail"])
+def test_every_way_to_write_a_table_is_checked(stack, if_exists):
+    live = Desk(stack, engine="sqlite").start("", table="times", if_exists=if_exists)
+    call(live, payload=pd.DataFrame({"at": [FINE.tz_localize(None)]}))
+    assert any("without nanoseconds" in line.text for line in live.logs())
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "server"])
+@pytest.mark.parametrize(("is_exact", "type"), [(True, "decimal128(38, 2)"), (False, "double")])
+def test_a_decimal_column_without_values_keeps_its_type(stack, url, engine, is_exact, type):
+    desk = Desk(stack, engine=engine, **{"credentials": {"url": url}} if engine == "server" else {})
+    table = desk.rows(
+        "INSERT INTO @ VALUES (NULL); SELECT * FROM @",
+        setup=f"CREATE TABLE {desk.table} (net NUMERIC(9, 2))",
+        output="dataframe",
+        exact_decimals=is_exact,
+    )
+    assert str(to_arrow(as_declared(table)).schema.types[0]) == type

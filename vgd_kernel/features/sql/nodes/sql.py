@@ -449,11 +449,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     circuits = Circuits(ctx) if database.engine == "server" else None
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types, schema = False, set[str](), dict[str, Any](), 0
-    inserts = (
-        node.if_exists == "append"
-        if node.table
-        else re.search(r"(?i)insert|into|update", node.query)
-    )
+    inserts = node.table or re.search(r"(?i)insert|into|update", node.query)
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
@@ -504,7 +500,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         has_stored = inserts and any(each.changed for each in results)
         if not (compared or has_stored):
             return results
-        if not types or schema != results[-1].schema:
+        if not types or schema != results[-1].schema or (node.table and node.if_exists != "append"):
             schema = results[-1].schema
             types[""] = {}  # they are read again only after a change
             with contextlib.suppress(VgdError):  # the rows are committed
