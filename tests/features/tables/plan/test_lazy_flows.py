@@ -118,6 +118,47 @@ def test_unchanged_columns_keep_nan_and_their_string_type(monkeypatch, lazy_rows
         assert repr(copy[name].to_pylist()) == repr(floats), name
 
 
+@pytest.mark.parametrize(
+    ("cells", "text"),
+    [
+        (pa.array([b"\xab" * 16, None, bytes(16)], pa.uuid()), "AB" * 16),
+        (pa.array(["[]", None, "{}"], pa.json_()), "[]"),
+        (pa.array([b"a", None, b"b"], pa.binary_view()), "a"),
+        (pa.array([1, None, 0], pa.int8()).view(pa.bool8()), "true"),
+        (pa.array([Decimal(1), None, Decimal(2)], pa.decimal256(50, 1)), "1"),
+    ],
+)
+def test_unusual_types_are_copied_and_compared(both_ways, cells, text):
+    column = pa.concat_arrays([cells] * 10_000)
+    parquet.write_table(pa.table({"n": NUMBERS, "v": column}), "in.parquet")
+    flow = Flow("types")
+    for id, condition in {"copy": "n < 9", "equal": f"v = '{text}'"}.items():
+        flow.read_table("in.parquet").filter_rows(condition) >> flow.add("debug", id=id)
+    (message,) = both_ways(flow).messages("equal")
+    assert message["payload"]["n"].tolist() == NUMBERS[::3].tolist()
+
+
+@pytest.mark.parametrize("source", ["flags.parquet", "flags.csv", "join"])
+def test_a_late_empty_boolean_stays_empty(both_ways, source):
+    flags = pd.DataFrame({"n": NUMBERS, "ok": pd.array([True] * (ROWS - 1) + [None])})
+    flags.to_parquet("flags.parquet")
+    flags.to_csv("flags.csv", index=False)
+    flags.dropna().astype({"ok": bool}).to_parquet("lookup.parquet")
+    flow = Flow("flags")
+    last = flow.read_table("sales.parquet" if source == "join" else source)
+    if source == "join":
+        last = last.join_tables(flow.read_table("lookup.parquet"), how="left")
+    for name, formula in {"a": "not ok", "b": "ok and n > 1", "c": "if(n < 5, true, ok)"}.items():
+        last = last.add_column(name, formula)
+    last >> flow.add("debug", id="out")
+    (message,) = both_ways(flow).messages("out")
+    assert message["payload"][["a", "b", "c"]].count().tolist() == [ROWS - 1] * 3
+
+
+def test_a_column_name_in_double_quotes_gets_a_warning(both_ways):
+    assert "`city`" in problems(both_ways(sales('length("city")')))[0][2]
+
+
 @pytest.mark.parametrize("condition", ['city = "Bern"', "shop < 3 and price > 0"])
 def test_a_filter_skips_partitions(condition):
     rows = SALES.assign(price=0.5, kind=pd.Categorical(["a"] * ROWS)).set_axis(NUMBERS[::-1] ** 2)

@@ -2,7 +2,8 @@
 
 A comparison with a missing value is false, and ``!=`` true; so a condition and its negation share
 all rows between them; only ``like`` and ``between`` follow SQL (`_opposite`). Arithmetic with a
-missing value is missing. Dates count in days.
+missing value is missing, and so is logic with a missing boolean unless it serves as a condition.
+Dates count in days.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ import ast
 import datetime
 import operator
 import re
+import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Annotated, Any
@@ -75,6 +77,11 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
     if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
         return value_of(scope, opposite)
     parts = [value_of(scope, part) for part in syntax.parts]
+    for at, part in enumerate(syntax.parts if _is_operator(syntax, "and", "or", "not") else ()):
+        if part.form == "call" and part.value == "previous":
+            parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
+    if all(part.form == "constant" for part in syntax.parts):
+        _warn_of_quoted_names(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
     else:
@@ -83,6 +90,15 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
+
+
+def _warn_of_quoted_names(scope: Scope, constants: Sequence[Syntax]) -> None:
+    columns = () if scope.table.frame is None else scope.table.frame.columns
+    for name in (x.value for x in constants if x.has_double_quotes and x.value in columns):
+        scope.table.warn(
+            f'"{name}" is text, not the column. For the column, write `{name}` in backticks. '
+            "For the text, use single quotes."
+        )
 
 
 def _is_operator(syntax: Syntax, *signs: str) -> bool:
@@ -116,6 +132,12 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
     Raises:
         FieldError: The operands do not suit it.
     """
+    if sign in ("and", "or", "not") and any(map(scope.may_be_empty, parts)):
+        strict = operate(scope, sign, [condition(scope, part) for part in parts])
+        code = "~" * (sign == "not") + (" | " if sign == "or" else " & ").join(
+            map(scope.nullable, parts)
+        )
+        return Value(code, "boolean", Binding.OR, has_gaps=True, condition=strict.within())
     if sign in ("and", "or"):
         binding, joint = (Binding.AND, " & ") if sign == "and" else (Binding.OR, " | ")
         least = Binding.SUM  # brackets around "a & b" in "a & b | c" help the reader
@@ -339,12 +361,17 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         return empty if sign == "==" else operate(scope, "not", [empty])
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
-    if left.kind == right.kind == "boolean" and not right.is_single:
+    left, right = _comparable(scope, sign, left, right)
+    if left.kind == right.kind == "boolean" and not (right.is_single and sign in ("==", "!=")):
         left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
-    if left.kind == "boolean" and left.column is not None and right.kind in ("boolean", "text"):
+    if (
+        left.kind == "boolean"
+        and (left.column or left.has_gaps)
+        and right.kind in ("boolean", "text")
+    ):
         right = scope.to("boolean", right)  # a missing boolean is neither true nor false
         if sign in ("==", "!=") and right.is_single:
-            among = Value(f"{left.code}.isin([{right.code}])", "boolean")
+            among = Value(f"{left.within()}.isin([{right.code}])", "boolean")
             return among if sign == "==" else operate(scope, "not", [among])
     if _needs_all_digits(scope, left, right):
         if sign in ("==", "!="):
@@ -367,6 +394,50 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if scope.may_be_na or scope.may_gain_na:
         return Value(f"({code}).fillna({sign == '!='})", "boolean")
     return Value(code, "boolean", Binding.COMPARISON)
+
+
+def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:
+    """Return UUIDs, bytes and lists as text; refuse types that pandas would call unequal."""
+    types = [_cell_type(scope, value) for value in values]
+    present = set(types) - {"unknown"}
+    if not (unusual := present - {"text", "number", "date", "duration", "boolean"}):
+        return values
+    is_nested = "list or object" in unusual
+    if unusual <= {"Period", "complex", "complex128"} or (len(present) == 1 and not is_nested):
+        return values  # pandas compares these properly
+    if len(present - {"text"}) > 1 or (is_nested and sign not in ("==", "!=")):
+        problem = f"Cannot use {sign} with these types: {', '.join(sorted(present))}"
+        raise scope.wrong(problem, "Convert both sides with text(…).", values[0].span)
+    texts = [scope.to("text", value) for value in values]
+    return [_as_uuid(scope, text) for text in texts] if "UUID" in unusual else texts
+
+
+def _cell_type(scope: Scope, value: Value) -> str:
+    """Return a value's kind, or the name of its cells' type if formulas have no kind for it."""
+    table = scope.table
+    if table.frame is None or not (
+        value.kind == "other" or (value.kind == "text" and value.column)
+    ):
+        return value.kind
+    cells = evaluate(scope.series(value).code, {table.name: table.frame})
+    if value.kind == "text" and cells.dtype != object:
+        return value.kind
+    first = next(iter(cells.dropna()), None)
+    if value.kind == "text" and (isinstance(first, str) or len({*map(type, cells.dropna())}) > 1):
+        return "text"  # as are objects of several types
+    name = "unknown" if first is None else type(first).__name__
+    return "list or object" if name in ("list", "ndarray", "dict") else name
+
+
+def _as_uuid(scope: Scope, text: Value) -> Value:
+    """Return text in the standard spelling of a UUID."""
+    if not isinstance(text.constant, str):
+        return Value(f"{text.within()}.str.lower()", "text")
+    try:
+        return constant(str(uuid.UUID(text.constant)), text.span)
+    except ValueError:
+        advice = "Write all 32 digits, or convert the column with text(…)."
+        raise scope.wrong(f'"{text.constant[:40]}" is not a UUID', advice, text.span) from None
 
 
 def _needs_all_digits(scope: Scope, *values: Value) -> bool:
@@ -402,7 +473,8 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
             raise scope.wrong("The list contains a calculated value", advice, item.span)
     value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
-    is_boolean = value.kind == "boolean" and value.column is not None
+    value, *filled = _comparable(scope, "==", value, *filled)
+    is_boolean = value.kind == "boolean" and (value.column is not None or value.has_gaps)
     if not is_boolean and _needs_all_digits(scope, value, *filled):
         _warn_of_codes(scope, value)
         numbers = [scope.to("number", item).constant for item in filled]
@@ -417,11 +489,11 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         if filled and all(type(item.constant) is datetime.date for item in filled):
             code += ".dt.normalize()"
         items_code = f"[{', '.join(item.code for item in filled)}]"
-        if value.column and (frame := scope.table.frame) is not None:
-            is_short = (
-                frame[value.column].dtype == "float32"
-            )  # then 0.1 is that of 32 bits, as in =
-            items_code = f"np.float32({items_code})" if is_short else items_code
+        frame = scope.table.frame
+        dtype = frame[value.column].dtype.name if value.column and frame is not None else ""
+        if dtype in ("float16", "float32"):  # 0.1 is then as short as in =
+            code += '.astype("float32")' * (dtype == "float16")
+            items_code = f"np.{dtype}({items_code})"
         code += f".isin({items_code})"
     among = Value(code, "boolean")
     if len(filled) == len(items):

@@ -200,12 +200,20 @@ def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
         method, value = ("mask", otherwise) if then.constant is None else ("where", then)
         value = _with_gaps(scope, value)
         return replace(value, code=f"{value.within()}.{method}({condition})", binding=Binding.ATOM)
+    if _are_nullable_booleans(scope, then, otherwise):
+        code = f"{scope.nullable(then)}.where({condition}, {scope.nullable(otherwise)})"
+        return Value(code, "boolean", has_gaps=True)
     then, otherwise = _mixable(scope, then, otherwise)
     if then.is_single and otherwise.is_single and then.kind not in ("date", "duration"):
         array = f"np.where({condition}, {then.code}, {otherwise.code})"
         return Value(f"pd.Series({array}, index={scope.table}.index)", then.kind, array=array)
     code = f"{scope.series(then).within()}.where({condition}, {otherwise.code})"
     return then.like(code)
+
+
+def _are_nullable_booleans(scope: Scope, *values: Value) -> bool:
+    kinds = {value.kind for value in values} - {"unknown"}
+    return kinds == {"boolean"} and any(map(scope.may_be_empty, values))
 
 
 def _with_gaps(scope: Scope, value: Value) -> Value:
@@ -256,11 +264,11 @@ def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
     if any(value.kind == "other" for value in arguments) and not _has_string(*arguments):
         rest = _coalesce(scope, arguments[1:]) if arguments[2:] else arguments[1]
         return _if(scope, [is_empty(scope, arguments), rest, arguments[0]])
-    if arguments[0].kind == "boolean" and (arguments[0].column or arguments[0].has_gaps):
-        first = Value(f'{arguments[0].code}.astype("boolean")', "boolean")
-        others = [scope.to("boolean", value) for value in arguments[1:]]
-    else:
-        first, *others = _mixable(scope, *arguments)
+    is_boolean = arguments[0].kind == "boolean" and (arguments[0].column or arguments[0].has_gaps)
+    if is_boolean or _are_nullable_booleans(scope, *arguments):
+        start, *fills = map(scope.nullable, arguments)
+        return Value(start + "".join(f".fillna({x})" for x in fills), "boolean", has_gaps=True)
+    first, *others = _mixable(scope, *arguments)
     code = scope.series(first).within() + "".join(f".fillna({other.code})" for other in others)
     return first.like(code)
 

@@ -75,12 +75,14 @@ class Syntax:
         value: The constant, the name of the column or function, or the operator.
         parts: Operands or arguments.
         span: Start and exclusive end in the source; None if the node was built from form fields.
+        has_double_quotes: It is a string that SQL would take for the name of a column.
     """
 
     form: Literal["constant", "column", "operator", "call"]
     value: Any
     parts: tuple[Syntax, ...] = ()
     span: Span | None = None
+    has_double_quotes: bool = False
 
 
 class _Token(NamedTuple):
@@ -114,7 +116,7 @@ def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
     def constant(match: re.Match[str]) -> str:
         value = lookup(match["variable"][1:-1]) if match["variable"] else None
         if isinstance(value, str):
-            return '"' + value.replace('"', '""') + '"'
+            return "'" + value.replace("'", "''") + "'"
         return f"({value})" if isinstance(value, int | float) else match[0]
 
     return _VARIABLE.sub(constant, text)
@@ -291,7 +293,9 @@ class _Parser:
             return Syntax("constant", number, span=span)
         if kind != "name":
             content = text[1:-1].replace(text[0] * 2, text[0])
-            return Syntax("constant" if kind == "text" else "column", content, span=span)
+            return Syntax(
+                "constant" if kind == "text" else "column", content, (), span, text[0] == '"'
+            )
         if text.lower() == "case" and self._starts_case():
             return self._case(span)
         if not self._take("("):

@@ -49,7 +49,7 @@ class Value:
 
     Attributes:
         code: Evaluates to a Series, or to a scalar if ``is_single``.
-        kind: Its type. A computed ``boolean`` is never missing.
+        kind: Its type.
         binding: The code's precedence, for parentheses.
         is_single: It is a scalar.
         constant: The value if it does not depend on the table, else UNDEFINED.
@@ -60,7 +60,8 @@ class Value:
         is_whole: It holds 64-bit integers; None if not checked yet.
         bound: An upper bound of their absolute values; None if not checked yet.
         is_decimal: It holds Decimals, which become floats where a plain number is needed.
-        has_gaps: It is a computed boolean that may be missing after all.
+        has_gaps: It is a computed boolean that may be missing.
+        condition: Its code where it must be true or false, if a missing one is not simply false.
         is_numeral: It is a cell of a numeric text column, and converts like that column.
         is_day: It stands for declared dates without a time, and is stored as those.
     """
@@ -78,6 +79,7 @@ class Value:
     bound: int | None = None
     is_decimal: bool = False
     has_gaps: bool = False
+    condition: str = ""
     is_numeral: bool = False
     is_day: bool = False
 
@@ -165,6 +167,18 @@ class Scope:
         cells = evaluate(self.series(value).code, {self.table.name: frame})
         is_typed = cells.dtype.name.startswith(("time32", "time64"))
         return is_typed or pd.api.types.infer_dtype(cells) == "time"
+
+    def may_be_empty(self, value: Value) -> bool:
+        """Return whether a value that is used as a boolean can also be missing."""
+        if value.column is None or self.table.frame is None:
+            return value.has_gaps or value.constant is None
+        return value.kind in ("boolean", "unknown") and self.table.frame[value.column].dtype != bool
+
+    def nullable(self, value: Value) -> str:
+        """Return the code of a value as a column of booleans that keeps its empty cells."""
+        self.may_gain_na = True
+        value = value if self.may_be_empty(value) else self.to("boolean", value)
+        return f'{self.series(value).within()}.astype("boolean")'
 
     def as_time(self, value: Value) -> Value:
         """Return a text column of dates or durations as these, and any other value as it is."""
@@ -282,10 +296,12 @@ class Scope:
             return Value(f"parse_numbers({self.series(value).code})", kind, span=value.span)
         if value.is_decimal and kind == "number":
             return Value(f"decimal_floats({self.decimals(value)})", kind, span=value.span)
+        if value.condition and kind == "boolean":
+            return Value(value.condition, kind, span=value.span)
         if value.has_gaps and kind != "text":
             method = '.astype("Int64")' if kind == "number" else ".fillna(False)"
             value = Value(
-                value.code + method, kind if kind == "number" else "boolean", span=value.span
+                value.within() + method, kind if kind == "number" else "boolean", span=value.span
             )
         if value.constant is None:
             return self._missing(kind, value)
@@ -298,6 +314,8 @@ class Scope:
                 return constant(str(value.constant), value.span)
             self.may_be_na = True
             return Value(f"spell_cells({self.series(value).code})", kind, span=value.span)
+        if kind == "number" and isinstance(value.constant, bool):
+            return constant(int(value.constant), value.span)
         if kind == "number" and value.kind == "boolean":
             return Value(f'{self.series(value).within()}.astype("int64")', kind, span=value.span)
         raise self._type_error(kind, value)

@@ -202,6 +202,9 @@ class CleanTable(TableStep):
     - **Trim** whitespace, or **replace** entire cell values, for example to clear `-999` or `n/a`
     - **Convert** to numbers, including formats such as `1.234,50 €`, to durations or to text
 
+    In Python, `{"action": "down", "columns": ["price"], "by": ["shop"]}` fills within each shop.
+    The other fill actions are `fill`, `up`, `mean`, `median` and `interpolate`.
+
     **Input**: a table in `payload`. **Output**: the message with the cleaned table. Text that
     cannot be parsed as a number becomes a missing value, and a warning gives the row.
     """

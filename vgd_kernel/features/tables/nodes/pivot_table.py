@@ -123,6 +123,13 @@ class PivotTable(TableStep):
             yield f"sort_headings({table})"
         names = f"spell_cells(pd.Series({table}.columns)).fillna({literal(_NO_HEADING)})"
         yield f"{table}.set_axis(list({names}), axis=1)"
+        headings = [] if table.frame is None else [*rows, *table.frame.columns]
+        if taken := next((name for name in headings if headings.count(name) > 1), None):
+            raise FieldError(
+                f'The value "{taken}" in column "{heading}" would give a second column with that '
+                'name. Rename the other column, or replace the value with "clean table".',
+                field="column",
+            )
         yield f"{table}.reset_index({'' if rows else 'drop=True'})"
         yield groups_in_order(table, rows)
 

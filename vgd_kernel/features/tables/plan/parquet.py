@@ -15,7 +15,7 @@ import polars as pl
 import pyarrow as pa
 from pyarrow import parquet
 
-from vgd_kernel.features.tables.nodes._formats.files import int96_unit, read_file
+from vgd_kernel.features.tables.nodes._formats.files import INTERVAL, int96_unit, read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import folder_name, value_text
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
@@ -99,6 +99,8 @@ def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]
     for field in schema:
         if pa.types.is_nested(field.type):
             raise NotScannedError(f"Column {quoted(field.name)} is nested.")
+        if field.type == INTERVAL or pa.types.is_decimal256(field.type):
+            raise NotScannedError(f"Column {quoted(field.name)} has the type {field.type}.")
         if (getattr(field.type, "tz", None) or "").endswith((":30", ":45")):  # polars panics
             raise NotScannedError(f"Column {quoted(field.name)} has a UTC offset with minutes.")
     fields = (field for field in schema if field.name != _UNNAMED_INDEX)

@@ -10,6 +10,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import Any
 
+import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
@@ -39,6 +40,9 @@ from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
+
+INTERVAL = pa.binary(12)
+"""What Arrow makes of Parquet's INTERVAL: months, days and milliseconds, in 32 bits each."""
 
 _MARKS: dict[bytes, Format] = {
     b"PK\x03\x04": "excel", b"\xd0\xcf\x11\xe0": "excel", b"PAR1\x15": "parquet",
@@ -167,6 +171,8 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         else:
             table = _read_parquet(source, unit)
             reading.warnings += _cut_times(table, source) if unit == "us" else ()
+        if format == "parquet" and INTERVAL in table.schema.types:
+            table = _with_durations(table, parquet.read_metadata(source.path).schema, reading)
         frame: pd.DataFrame = from_arrow(table)
     except MemoryError:
         raise  # Arrow's is also an ArrowException, but the file is not to blame
@@ -180,6 +186,22 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
     convert_columns(frame, frame.columns, options, reading)
     return frame
+
+
+def _with_durations(table: Any, schema: Any, reading: Reading) -> Any:
+    """Return an Arrow table with the columns that a Parquet schema calls intervals as durations."""
+    intervals = {column.path for column in schema if column.converted_type == "INTERVAL"}
+    for at, name in enumerate(table.column_names):
+        if name in intervals:
+            raw = b"".join(cell or bytes(12) for cell in table[at].to_pylist())
+            parts = np.frombuffer(raw, "<i4").reshape(-1, 3).astype("int64")
+            spans = parts @ [30 * 86_400_000, 86_400_000, 1]
+            cells = pa.array(spans, pa.duration("ms"), mask=np.array(table[at].is_null()))
+            table = table.set_column(at, name, cells.cast(pa.duration("us")))
+            reading.irregularity = "it has intervals"
+            if parts[:, 0].any():
+                reading.warnings.append(f"Months in column {quoted(name)} were read as 30 days.")
+    return table
 
 
 def convert_columns(

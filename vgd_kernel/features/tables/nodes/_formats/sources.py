@@ -148,6 +148,11 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         names = _in_order(
             name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
         )
+        if base != path.parent and is_partitioned(f"{base.name}/file"):
+            warnings = (
+                f"The folder {base.name} gives no column, because the pattern has no wildcard in "
+                "or before it. To get the column, read the folder above it and filter the rows.",
+            )
     if not names:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result

@@ -219,11 +219,13 @@ def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
     """Warn if a new Parquet file has other types than the one before it, such as yesterday's.
 
     That is the preceding name that differs only in its digits, if the file has the same columns.
+    A short number that is attached to a word, as in ``out2``, makes no series.
     """
     from pyarrow import parquet
 
     parts = re.split(r"\d+", target.name)
-    if style.format != "parquet" or not parts[1:] or target.name.startswith("."):
+    is_series = re.search(r"\d{4}|0\d|(?<![a-zA-Z\d])\d", target.name)
+    if style.format != "parquet" or not is_series or target.name.startswith("."):
         return []
     series = target.parent.glob("*".join(map(glob.escape, parts)))
     earlier = (x for x in series if x.name < target.name and re.split(r"\d+", x.name) == parts)

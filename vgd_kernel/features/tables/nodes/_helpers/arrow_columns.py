@@ -21,6 +21,13 @@ STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
 """A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
 
 
+_PLAIN_TYPES = {
+    "binary_view": "large_binary",
+    "extension<arrow.bool8>": "bool",
+    "extension<arrow.json>": "string",
+}
+
+
 def is_held(kind: Any) -> bool:
     """Return whether a column of an Arrow type has that type in pandas too."""
     names = r"decimal|date|time\d|null|(\w+_)?(binary|list)|struct|map|extension<arrow.uuid"
@@ -34,7 +41,10 @@ def held_columns(frame: Any) -> dict[int, Any]:
 
 
 def from_arrow(table: Any) -> Any:
-    """Convert an Arrow table without changing a type or a value."""
+    """Convert an Arrow table without changing a value, or a type that pandas can work with."""
+    for at, field in enumerate(table.schema):
+        if plain := _PLAIN_TYPES.get(str(field.type)):
+            table = table.set_column(at, field.name, table[at].cast(plain))
     held = {kind: pd.ArrowDtype(kind) for kind in table.schema.types if is_held(kind)}
     frame = table.to_pandas(use_threads=len(table) > 50_000, types_mapper=held.get)
     notes = {}
@@ -128,7 +138,7 @@ def object_cells(array: Any) -> Any:
         and (array.cast("int64").fill_null(0).to_numpy() % 1000).any()
     ):
         return np.array(array.cast("string"), object)  # Python's times have no nanoseconds
-    if not re.search(r"<.*tz=|(struct|map)<.*\[ns", str(array.type)):
+    if not re.search(r"<.*(tz=|extension<)|(struct|map)<.*\[ns", str(array.type)):
         return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
 
     def with_arrays(cell: Any) -> Any:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import datetime
 import json
 import math
+import uuid
 from decimal import Decimal
 from typing import Any
 
@@ -47,7 +48,7 @@ def for_json(cell: Any) -> Any:
     if isinstance(cell, datetime.date) and not pd.isna(cell):
         unit: Any = "nanoseconds" if getattr(cell, "nanosecond", 0) else "microseconds"
         return pd.Timestamp(cell).isoformat(timespec=unit).replace("+00:00", "Z")
-    if isinstance(cell, Decimal):
+    if isinstance(cell, Decimal | uuid.UUID | pd.Period | pd.Interval | pd.DateOffset):
         return str(spell_cell(cell))
     if isinstance(cell, bytes):
         return cell.decode(errors="backslashreplace")
@@ -74,7 +75,7 @@ def spell_cells(values: Any) -> Any:
     """
     if values.dtype.kind == "O" and values.dtype != "category" and not is_strings(values):
         cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
-        values = pd.Series(list(map(spell_cell, cells)), values.index, dtype=object)
+        values = pd.Series(list(map(spell_cell, cells)), values.index, object, values.name)
     texts = values.astype("string")
     if values.dtype.kind == "f":
         is_whole = ((values == values.round()) & (values.abs() < 2**53)).fillna(False).astype(bool)
@@ -87,10 +88,10 @@ def spell_cells(values: Any) -> Any:
 
 
 def plain_keys(data: Any) -> Any:
-    """Return a column or table with Arrow's lists and structs as text, which pandas can group."""
+    """Return a column or table with Arrow's lists, structs and UUIDs as text, for grouping."""
     if isinstance(data, pd.DataFrame):
         return pd.DataFrame({name: plain_keys(each) for name, each in data.items()}, copy=False)
-    return spell_cells(data) if is_nested(data) else data
+    return spell_cells(data) if is_nested(data) or "arrow.uuid" in data.dtype.name else data
 
 
 def is_nested(values: Any) -> bool:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import pickle
+import re
 from collections.abc import Collection, Mapping, Sequence
 from decimal import Decimal
 from functools import lru_cache
@@ -152,6 +153,8 @@ def from_pandas(frame: pd.DataFrame) -> pl.DataFrame:
     for name, column in frame.items():
         kind = pd.api.types.infer_dtype(column) if column.dtype == object else ""
         try:
+            if re.search("decimal256|<.*extension<", column.dtype.name):  # polars fails on these
+                raise TypeError(kind)
             if stored_nans(column) is not None:
                 columns.append(pl.DataFrame(to_arrow(column.to_frame())).to_series())
             elif kind in ("", "string", "date", "boolean", "integer", "floating"):
