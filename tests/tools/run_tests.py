@@ -23,7 +23,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Sequence
-from concurrent.futures import FIRST_COMPLETED, ThreadPoolExecutor, wait
+from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 from types import FrameType
@@ -52,6 +52,9 @@ GRACE_S = 20.0
 SHARED_PAGE = "shared page"
 """Stands for the browser tests that use one JupyterLab, for as long as they run in one part."""
 
+ALONE = "tests/integration/test_fleet_size.py"
+"""Its 200 devices need the whole machine, so it runs after all other parts."""
+
 GROUPS = {
     "unit": {"tests/test_main_job.py": 1, "tests/nodered": 1, "tests/features": 2, "tests": 2},
     "integration": {
@@ -71,6 +74,7 @@ GROUPS = {
         "tests/e2e": 5,
         SHARED_PAGE: 3,
         "tests": 6,
+        ALONE: 1,
     },
 }
 """For each tier, paths with their number of parts; those with the longest parts come first.
@@ -178,12 +182,13 @@ def end(number: int, frame: FrameType | None) -> None:
     sys.exit(128 + number)
 
 
-def run(part: Part) -> bool:
+def run(part: Part, after: Sequence[Future[bool]]) -> bool:
     """Run a part, print its verdict, with its output if it fails, and return whether it passed.
 
     Each has a session of its own. Linux shares the processors evenly among sessions, and every
     kernel, server and browser has one: in a common one the parts would all wait for those.
     """
+    wait(after)
     if ending.is_set():
         return False
     began_s = time.monotonic()
@@ -210,7 +215,9 @@ def run_parts(tier: str, parts: Sequence[Part]) -> int:
     print(f"Running the {tier} tests in {len(parts)} parts, {AT_ONCE[tier]} at a time.", flush=True)
     with ThreadPoolExecutor(AT_ONCE[tier]) as threads:
         try:
-            futures = [threads.submit(run, part) for part in parts]
+            futures: list[Future[bool]] = []
+            for part in parts:
+                futures.append(threads.submit(run, part, futures * (part.title == ALONE)))
             pending = set(futures)
             while pending := wait(pending, PROGRESS_S, FIRST_COMPLETED).not_done:
                 counts = Counter(test.outcome for part in parts for test in part.outcomes())

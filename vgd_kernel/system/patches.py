@@ -126,7 +126,7 @@ def make_library_paths_absolute() -> None:
     Condition: a thread has its own working directory. Reason: they open files in their own
     threads, which keep the directory that they started in. So this is never undone.
     """
-    normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
+    normalize: Any = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
     if normalize is not None and not isinstance(normalize, partial):
         for name, module in tuple(sys.modules.items()):
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
