@@ -389,13 +389,41 @@ async def test_files_in_a_pool_of_the_whole_process_get_a_warning(launch, call, 
     assert sum("whose workers stay" in text for text in flow.logs) == warnings
 
 
+@per_thread
+@pytest.mark.integration
+async def test_libraries_read_relative_paths_as_before_a_run(launch, root, monkeypatch):
+    import polars as pl
+    from pyarrow import dataset, parquet
+
+    await (await launch("a", python("1"))).ask()
+    (here := root / "site=x[1]").mkdir()
+    monkeypatch.chdir(here)
+    pl.DataFrame({"v": [1]}).write_parquet("part/year=2024/f.parquet", mkdir=True)
+    Path("link").symlink_to("part/year=2024")
+    assert pl.read_parquet("part/*/*.parquet", hive_partitioning=True).rows() == [(1, 2024)]
+    table = dataset.dataset("part/year=2024/f.parquet", partitioning="hive").to_table()
+    assert table.to_pylist() == [{"v": 1, "year": 2024}]
+    parquet.write_table(table, "link/../w.parquet")
+    assert Path("part/w.parquet").exists()
+
+
+async def test_an_idle_run_has_nothing_in_sys_modules(launch):
+    flow = await launch("a", python("own_code.PLACE", "import own_code"))
+    assert await flow.ask() == "a"
+    assert "own_code" not in sys.modules
+
+
 async def test_an_alias_stands_for_the_own_module_during_and_after_a_run(launch, root, monkeypatch):
     monkeypatch.syspath_prepend(root)
     flow = await launch("a", python("own_code.PLACE", "import own_code"))
     assert await flow.ask() == "a"
-    import own_code
+    with flow.run.options.folder.aliases:  # as while a node works
+        names = {}
+        exec("from own_code import *", names)
+        import own_code
 
     try:
+        assert names["PLACE"] == "root"
         own_code.PLACE = "changed"
         assert (own_code.PLACE, await flow.ask()) == ("changed", "a")
         await flow.run.stop()

@@ -1,6 +1,7 @@
 """A progress bar for slow operations: a widget in a notebook, a line in a terminal."""
 
 import sys
+import threading
 import time
 from types import TracebackType
 from typing import Any, Self
@@ -72,6 +73,8 @@ def _bar(**options: Any) -> Any:
     except ImportError:  # comes with papermill, which an edge worker does not have
         return False
     # tqdm takes any process that has imported ipykernel for a notebook, and prints the widget
-    if hasattr(shell, "kernel") and auto.notebook_tqdm.__module__ == "tqdm.notebook":
-        return auto.tqdm(**options, leave=False, disable=False)
-    return tqdm(**options, leave=False, disable=None)  # None shows it only on a terminal
+    is_widget = hasattr(shell, "kernel") and auto.notebook_tqdm.__module__ == "tqdm.notebook"
+    # tqdm's own lock would fix multiprocessing's start method, and its monitor thread would stay
+    own = {"_lock": threading.RLock(), "monitor_interval": 0}
+    bar = type("Bar", (auto.tqdm if is_widget else tqdm,), own)
+    return bar(**options, leave=False, disable=False if is_widget else None)  # None: on a terminal

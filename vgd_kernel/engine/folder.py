@@ -31,7 +31,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 from typing import Any, Self, TypeVar, cast
 
-from vgd_kernel.engine.folder_modules import FolderModules, RunFinder, refresh_shared
+from vgd_kernel.engine.folder_modules import Aliases, FolderModules, RunFinder, refresh_shared
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import patches, posix, thread_directory
@@ -57,6 +57,7 @@ class RunFolder:
         former: Folders where its paths started before, each with the access that continues there.
         checks_inputs: Report the files that nodes need and that are missing, before they start.
         modules: What the run has imported from the folder; None before its first Python code.
+        aliases: Their entries in `sys.modules`.
         deployed_s: When the flow was deployed, to report modules that changed since; else 0.
         created: Normalized names of the files that the flow creates and adds to. Nodes that only
             read one of them look for it in the same place as the node that writes it.
@@ -87,6 +88,7 @@ class RunFolder:
         self.former = {place: access for place, access in (former or {}).items() if place != path}
         self.checks_inputs = checks_inputs
         self.modules: FolderModules | None = None
+        self.aliases = Aliases()
         self.deployed_s = 0.0
         self.created: frozenset[str] = frozenset()
         self.notices: dict[str, Problem] = {}
@@ -294,6 +296,7 @@ class RunFolder:
 
     def _enter(self) -> tuple[Any, str, str]:
         patches.runs.acquire()
+        self.aliases.__enter__()
         if not self._is_held:  # no run keeps the patches in place, as in a preview
             self.prepare_code()
         outer, before = current.folder, thread_directory.directory()
@@ -309,6 +312,7 @@ class RunFolder:
 
     def _leave(self, outer: Any, before: str, inside: str) -> None:
         current.folder = outer
+        self.aliases.__exit__()
         patches.runs.release()
         if self.mark is not None:
             self.mark(getattr(outer, "label", ""))
@@ -359,7 +363,9 @@ class RunFolder:
         if self.modules is None:
             with patches.runs:
                 self.prepare_code()  # first for `open`, which the run's built-ins copy
-                self.modules = FolderModules([self.path, *self.former], self.warn, self.check_age)
+                self.modules = FolderModules(
+                    [self.path, *self.former], self.aliases, self.warn, self.check_age
+                )
             self.prepare_code()
         return {"__builtins__": self.modules.builtins}
 
@@ -395,8 +401,6 @@ class RunFolder:
         self._is_held = False
         while self._descriptors:
             os.close(self._descriptors.popitem()[1])
-        if self.modules is not None:
-            self.modules.close()
 
     # other processes
 
@@ -542,7 +546,7 @@ class _Executor(ThreadPoolExecutor):
             current.folder = folder
             try:
                 if isinstance(folder, RunFolder):
-                    with patches.runs:  # the call may outlive its run
+                    with patches.runs, folder.aliases:  # the call may outlive its run
                         return folder.marked(functools.partial(fn, *args, **kwargs))
                 return fn(*args, **kwargs)
             finally:

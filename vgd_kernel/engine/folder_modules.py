@@ -4,6 +4,7 @@ Two deployments in one process may each have a ``helpers.py``, and a new revisio
 file, so these modules cannot be in `sys.modules`. A run keeps its own, and its code gets an
 ``__import__`` that knows them. For `pickle`, `dataclasses` and `importlib.import_module`, which
 look modules up by name, `sys.modules` holds an alias that forwards to the current run's module.
+It is there only while the run's code executes, so that other code finds its own modules.
 
 Installed packages take precedence, as they do over a worker's working directory.
 """
@@ -22,7 +23,6 @@ from importlib.util import find_spec, module_from_spec, resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
-from weakref import WeakSet
 
 from vgd_kernel.model.runtime.folders import current
 
@@ -31,12 +31,57 @@ _LOADERS = (
     (machinery.SourceFileLoader, machinery.SOURCE_SUFFIXES),
 )
 
-_aliases_lock = threading.Lock()
-_alias_users: dict[str, WeakSet[FolderModules]] = {}
+_aliases_lock = threading.RLock()
+_alias_users: dict[str, set[Aliases]] = {}
 _process_modules: dict[str, ModuleType] = {}
 """The process's own modules whose place in `sys.modules` an alias has taken."""
 
 _refreshed_s: dict[Path, float] = {}
+
+
+class Aliases:
+    """Puts aliases for a run's modules into `sys.modules` while any thread is inside."""
+
+    def __init__(self) -> None:
+        self._names: set[str] = set()
+        self._depth = 0
+
+    def publish(self, name: str) -> None:
+        with _aliases_lock:
+            self._names.add(name)
+            if self._depth:
+                self._insert(name)
+
+    def _insert(self, name: str) -> None:
+        _alias_users.setdefault(name, set()).add(self)
+        if type(module := sys.modules.get(name)) is not _Alias:
+            if module is not None:
+                _process_modules[name] = module
+            sys.modules[name] = _Alias(name)
+
+    def _remove(self, name: str) -> None:
+        _alias_users[name].discard(self)
+        if not _alias_users[name]:
+            del _alias_users[name]
+            own = _process_modules.pop(name, None)
+            if type(sys.modules.get(name)) is not _Alias:  # other code has imported it anew
+                return
+            if own is None:
+                del sys.modules[name]
+            else:
+                sys.modules[name] = own
+
+    def __enter__(self) -> None:
+        with _aliases_lock:
+            self._depth += 1
+            for name in self._names if self._depth == 1 else ():
+                self._insert(name)
+
+    def __exit__(self, *_: object) -> None:
+        with _aliases_lock:
+            self._depth -= 1
+            for name in () if self._depth else self._names:
+                self._remove(name)
 
 
 class FolderModules:
@@ -45,6 +90,7 @@ class FolderModules:
     def __init__(
         self,
         folders: Sequence[Path],
+        aliases: Aliases,
         warn: Callable[[str], None],
         on_import: Callable[[Path, float], object],
     ) -> None:
@@ -55,7 +101,7 @@ class FolderModules:
             on_import: Gets each source file that is imported, and its modification time.
         """
         self._on_import = on_import
-        self._folders = folders
+        self._folders, self.aliases = folders, aliases
         self._warn = warn
         self._lock = threading.RLock()
         self._homes: dict[str, Path | None] = {}
@@ -66,7 +112,7 @@ class FolderModules:
         for former in folders[1:]:  # a notebook may have imported its own module of the same name
             for name in _imported_from(former):
                 if any(_stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
-                    self._publish(name)
+                    aliases.publish(name)
 
     def loaded(self) -> list[str]:
         return sorted(self._modules)
@@ -144,7 +190,7 @@ class FolderModules:
         module = self._modules.get(name)
         if module is not None and name not in self._loading:
             return module
-        with self._lock:
+        with self._lock, self.aliases:
             parent, _, child = name.rpartition(".")
             package = self.load(parent) if parent else None
             if name in self._modules:
@@ -162,7 +208,7 @@ class FolderModules:
     def _execute(self, spec: machinery.ModuleSpec) -> ModuleType:
         self._loading.add(spec.name)
         module = self._modules[spec.name] = module_from_spec(spec)
-        self._publish(spec.name)
+        self.aliases.publish(spec.name)
         try:
             if isinstance(spec.loader, machinery.SourceFileLoader):
                 file = Path(spec.loader.path)
@@ -180,14 +226,6 @@ class FolderModules:
         finally:
             self._loading.discard(spec.name)
         return module
-
-    def _publish(self, name: str) -> None:
-        with _aliases_lock:
-            _alias_users.setdefault(name, WeakSet()).add(self)
-            if type(module := sys.modules.get(name)) is not _Alias:
-                if module is not None:
-                    _process_modules[name] = module
-                sys.modules[name] = _Alias(name)
 
     def track(self, names: Iterable[str]) -> None:
         """Let `has_changed` cover modules that are imported elsewhere, and those beside them."""
@@ -220,17 +258,6 @@ class FolderModules:
         self._folders = [places.get(folder, folder) for folder in self._folders]
         self._homes = {name: home and places.get(home, home) for name, home in self._homes.items()}
 
-    def close(self) -> None:
-        """Remove the aliases that no other run needs."""
-        with _aliases_lock:
-            for name, users in tuple(_alias_users.items()):
-                users.discard(self)
-                if not users:
-                    del _alias_users[name]
-                    sys.modules.pop(name, None)
-                    if name in _process_modules:
-                        sys.modules[name] = _process_modules.pop(name)
-
 
 def _modules_with(name: str) -> FolderModules | None:
     """Return the modules of the current run if they include a name."""
@@ -245,7 +272,9 @@ class _Alias(ModuleType):
         name: str = super().__getattribute__("__name__")
         if attribute != "__spec__" and (modules := _modules_with(name)):
             return getattr(modules.load(name), attribute)
-        own = _process_module(name, may_import=not attribute.startswith("__"))
+        own = _process_module(name, may_import=attribute == "__all__" or attribute[:2] != "__")
+        if own and f"{name}.{attribute}" in _alias_users and not hasattr(own, attribute):
+            _process_module(f"{name}.{attribute}", may_import=True)  # its import found an alias
         if own is not None and attribute != "__spec__":
             return getattr(own, attribute)
         return super().__getattribute__(attribute)
@@ -275,8 +304,9 @@ def _process_module(name: str, *, may_import: bool) -> ModuleType | None:
 
 def _import_for_process(name: str) -> None:
     """Import from `sys.path` a module whose name an alias has taken."""
-    parent = name.rpartition(".")[0]
-    search = getattr(_process_modules.get(parent), "__path__", []) if parent else None
+    parent, _, child = name.rpartition(".")
+    package = _process_module(parent, may_import=True) if parent else None
+    search = getattr(package, "__path__", []) if parent else None
     spec = machinery.PathFinder.find_spec(name, search)
     if spec is not None:
         module = _process_modules[name] = module_from_spec(spec)
@@ -284,8 +314,10 @@ def _import_for_process(name: str) -> None:
             if spec.loader is not None:
                 spec.loader.exec_module(module)
         except BaseException:
-            del _process_modules[name]
+            _process_modules.pop(name, None)
             raise
+        if package is not None:
+            setattr(package, child, module)
 
 
 class RunFinder:
@@ -310,6 +342,7 @@ class RunFinder:
         modules = _modules_with(name)
         assert modules is not None, "only the modules of the current run are found"
         sys.modules[name] = _Alias(name)
+        modules.aliases.publish(name)
         modules.load(name)
 
 

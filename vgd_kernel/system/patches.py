@@ -7,7 +7,6 @@ ordinary alternative, and list it in ``notebooks/reference/process-changes.md``.
 from __future__ import annotations
 
 import builtins
-import glob
 import importlib
 import io
 import os
@@ -138,18 +137,29 @@ def make_library_paths_absolute() -> None:
 
 
 def _absolute_in_polars(normalize: Callable[..., str], /, *arguments: Any, **named: Any) -> str:
-    path = normalize(*arguments, **named)
-    if re.match(r"(\w+:)?/", path):  # absolute, or a URL
-        return path
-    folder = os.getcwd()  # noqa: PTH109
-    # polars would take the folder's name for a pattern
-    return path if glob.has_magic(folder) else f"{folder}/{path}"
+    return _anchored(normalize(*arguments, **named))
 
 
 def _absolute_in_arrow(resolve: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:
     system, path = resolve(*arguments, **named)
     is_local = getattr(system, "type_name", "") == "local" and isinstance(path, str)
-    return system, os.path.abspath(path) if is_local else path  # noqa: PTH100
+    return system, _anchored(path) if is_local else path
+
+
+def _anchored(path: str) -> str:
+    """Return a path that means in every thread what it means in this one, also through links."""
+    if re.match(r"(\w+:)?/", path):  # absolute, or a URL
+        return path
+    folder = os.getcwd()  # noqa: PTH109
+    if re.search(r"[=*?[]", folder):  # it would be read as a partition or a pattern
+        status = os.stat(folder)  # noqa: PTH116
+        folder = f"/proc/{os.getpid()}/fd/{_descriptor(folder, status.st_dev, status.st_ino)}"
+    return f"{folder}/{path}"
+
+
+@cache
+def _descriptor(folder: str, *identity: int) -> int:
+    return os.open(folder, os.O_RDONLY)
 
 
 @cache

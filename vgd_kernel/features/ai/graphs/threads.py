@@ -1,4 +1,4 @@
-"""Runs the threads of a ``langgraph`` node: starts, interrupts, retries and resumes them.
+"""Loads a `langgraph` node's graph, and starts, interrupts, retries and resumes its threads.
 
 A thread is ``running``, ``waiting`` for answers, ``failed`` or ``done``. Each trigger (a message,
 an answer, a retry, a rewind) is first written to the thread's record, and stays there until it is
