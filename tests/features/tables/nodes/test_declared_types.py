@@ -3,6 +3,7 @@
 import datetime
 import json
 import sqlite3
+import struct
 from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
@@ -182,7 +183,8 @@ def test_written_partitions_are_replaced_or_appended_to():
     assert not Path("sales/year=2024").exists()
     assert store([1, 2], append=True)["v"].tolist() == [2, 2, 3]
     style = Style(format="parquet", partition_by=("year",))
-    (warning,) = write_partitions([SALES[:0]], "sales", style, LocalPublishing(), Options())
+    empty = SALES[:0].astype({"region": "string"})  # pandas 2 infers no type for text
+    (warning,) = write_partitions([empty], "sales", style, LocalPublishing(), Options())
     assert "all partitions of sales were removed" in warning
     assert list(read("sales").frame.dtypes.index) == ["v", "region", "year"]
     assert read("sales").frame.empty
@@ -338,7 +340,7 @@ def test_int96_timestamps_do_not_wrap_around(most_rows):
         assert frame[name].tolist() == table[name].to_pylist()[: most_rows or None]
 
 
-def test_int96_timestamps_keep_nanoseconds_and_mix_in_a_folder():
+def test_int96_timestamps_mix_in_a_folder():
     Path("spark").mkdir()
     times = [pd.Timestamp("2024-01-01"), pd.Timestamp("9999-12-31")]
     for at, time in enumerate(times):
@@ -346,8 +348,16 @@ def test_int96_timestamps_keep_nanoseconds_and_mix_in_a_folder():
     frame = read_table("spark", Options()).frame
     assert frame["t"].tolist() == times
     assert frame["t"].dtype.kind == "M"
-    fine = pd.DataFrame({"t": [pd.Timestamp("1960-01-01 00:00:00.000000001")]})
-    fine.to_parquet("fine.parquet", use_deprecated_int96_timestamps=True)
+
+
+@pytest.mark.parametrize("time_of_day_ns", [1, -3600 * 10**9])  # Arrow 18 writes negative ones
+def test_int96_timestamps_before_1970_are_exact(time_of_day_ns):
+    plain = {"use_deprecated_int96_timestamps": True, "compression": None, "use_dictionary": False}
+    path, epoch = Path("fine.parquet"), 2_440_588
+    pd.DataFrame({"t": [pd.Timestamp(0)]}).to_parquet(path, **plain)
+    old, new = struct.pack("<qi", 0, epoch), struct.pack("<qi", time_of_day_ns, epoch - 3653)
+    path.write_bytes(path.read_bytes().replace(old, new))
+    fine = pd.DataFrame({"t": [pd.Timestamp("1960-01-01") + pd.Timedelta(time_of_day_ns)]})
     assert read_table("fine.parquet", Options()).frame.equals(fine)
 
 

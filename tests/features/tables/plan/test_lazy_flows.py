@@ -1,5 +1,6 @@
 """A flow over large files runs as one query, and nobody can tell from its results."""
 
+import base64
 import os
 import signal
 import subprocess
@@ -118,19 +119,31 @@ def test_unchanged_columns_keep_nan_and_their_string_type(monkeypatch, lazy_rows
         assert repr(copy[name].to_pylist()) == repr(floats), name
 
 
+def json_cells(texts):
+    """Return an array of the type `pa.json_()`, which pyarrow 18 reads but has no name for."""
+    field = pa.field("", pa.string(), metadata={"ARROW:extension:name": "arrow.json"})
+    kind = pa.ipc.read_schema(pa.schema([field]).serialize())[0].type
+    return pa.ExtensionArray.from_storage(kind, pa.array(texts))
+
+
 @pytest.mark.parametrize(
     ("cells", "text"),
     [
         (pa.array([b"\xab" * 16, None, bytes(16)], pa.uuid()), "AB" * 16),
-        (pa.array(["[]", None, "{}"], pa.json_()), "[]"),
+        (json_cells(["[]", None, "{}"]), "[]"),
         (pa.array([b"a", None, b"b"], pa.binary_view()), "a"),
         (pa.array([1, None, 0], pa.int8()).view(pa.bool8()), "true"),
         (pa.array([Decimal(1), None, Decimal(2)], pa.decimal256(50, 1)), "1"),
     ],
 )
 def test_unusual_types_are_copied_and_compared(both_ways, cells, text):
-    column = pa.concat_arrays([cells] * 10_000)
-    parquet.write_table(pa.table({"n": NUMBERS, "v": column}), "in.parquet")
+    rows = pa.table({"n": NUMBERS, "v": pa.concat_arrays([cells] * 10_000)})
+    declared = {"ARROW:schema": base64.b64encode(rows.schema.serialize())}
+    if cells.type == pa.binary_view():  # pyarrow 18 cannot write views
+        rows = rows.set_column(1, "v", rows["v"].cast(pa.binary()))
+    with parquet.ParquetWriter("in.parquet", rows.schema, store_schema=False) as writer:
+        writer.write_table(rows)
+        writer.add_key_value_metadata(declared)
     flow = Flow("types")
     for id, condition in {"copy": "n < 9", "equal": f"v = '{text}'"}.items():
         flow.read_table("in.parquet").filter_rows(condition) >> flow.add("debug", id=id)

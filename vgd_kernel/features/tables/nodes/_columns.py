@@ -175,6 +175,7 @@ def texts(table: Table, name: str) -> str:
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
+    is_plain &= not isinstance(table.frame[name].dtype, pd.ArrowDtype)  # pandas 2.2 makes floats
     is_plain |= functions()["is_strings"](table.frame[name])
     return f'{code}.astype("string")' if is_plain else f"spell_cells({code})"
 

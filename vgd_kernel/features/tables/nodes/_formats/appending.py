@@ -12,10 +12,9 @@ from typing import Any
 
 import pandas as pd
 import pyarrow as pa
-import pyarrow.compute as pc
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
-from vgd_kernel.features.tables.nodes._formats.dates import align_zones
+from vgd_kernel.features.tables.nodes._formats.dates import align_zones, wall_clock
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
@@ -84,12 +83,14 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
         return pa.nulls(len(cells), kind)
     with suppress(pa.ArrowException):
         cast = cells.cast(kind)
-        clocks = map(pc.local_timestamp, (cells, cast))
-        is_moved = getattr(kind, "tz", None) and pc.any(pc.not_equal(*clocks)).as_py()
         is_inexact = pa.types.is_decimal(kind) and pa.types.is_floating(cells.type)
         back = (cast.cast(pa.string()) if is_inexact else cast).cast(cells.type)
-        if _family(kind) == _family(cells.type) and back == cells and not is_moved:
-            return cast
+        if _family(kind) == _family(cells.type) and back == cells:
+            zone = getattr(kind, "tz", None)
+            is_moved = zone and wall_clock(
+                cast.cast(pa.timestamp(cells.type.unit, zone))
+            ) != wall_clock(cells)
+            return None if is_moved else cast
     return None
 
 

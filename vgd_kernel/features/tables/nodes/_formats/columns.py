@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column,
 from vgd_kernel.features.tables.nodes._formats.dates import (
     MixedDatesError,
     read_dates,
+    wall_clock,
 )
 from vgd_kernel.features.tables.nodes._formats.kinds import FALSE, TRUE, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
@@ -306,8 +307,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         if rounded:
             typed.rule.caveat = f"has numbers such as {rounded}, which were rounded to {forced}"
     elif forced == "day":
-        # Arrow 18 cannot do this with a zone such as -05:00
-        local = pa.chunked_array([pa.array(typed.values.to_pandas().dt.tz_localize(None))])
+        local = wall_clock(typed.values)
         typed.values = local.cast(pa.date32())
         if count(pc.not_equal(pc.floor_temporal(local, unit="day"), local)):
             typed.rule.caveat = "has times of day, which were dropped. The type date keeps them"

@@ -249,6 +249,11 @@ MIXED_ZONES = (
 """A warning, to follow the column's name."""
 
 
+def wall_clock(times: Any) -> Any:
+    """Return Arrow timestamps as local times; Arrow 18 cannot with a zone such as -05:00."""
+    return pa.chunked_array([pa.array(times.to_pandas().dt.tz_localize(None))])
+
+
 def align_zones(frames: list[pd.DataFrame]) -> list[str]:
     """Give files with different UTC offsets one zone; return columns that fell back to UTC."""
     zoned: dict[str, dict[int, pd.Series[Any]]] = {}

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import base64
 import datetime
 import math
 import re
@@ -173,6 +174,8 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
             reading.warnings += _cut_times(table, source) if unit == "us" else ()
         if format == "parquet" and INTERVAL in table.schema.types:
             table = _with_durations(table, parquet.read_metadata(source.path).schema, reading)
+        if format == "parquet" and re.search("map<.*tz=UTC", str(table.schema.types)):
+            table = _with_map_zones(table, parquet.read_metadata(source.path).metadata or {})
         frame: pd.DataFrame = from_arrow(table)
     except MemoryError:
         raise  # Arrow's is also an ArrowException, but the file is not to blame
@@ -186,6 +189,17 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
     convert_columns(frame, frame.columns, options, reading)
     return frame
+
+
+def _with_map_zones(table: Any, metadata: dict[bytes, bytes]) -> Any:
+    """Return an Arrow table with the stored time zones in its maps; Arrow 18 reads them as UTC."""
+    stored = base64.b64decode(metadata.get(b"ARROW:schema", b""))
+    for field in pa.ipc.read_schema(pa.py_buffer(stored)) if stored else ():
+        if (at := table.schema.get_field_index(field.name)) >= 0:
+            own, other = (re.findall(r"tz=[^]]+", str(x.type)) for x in (field, table[at]))
+            if own != other and len(own) == len(other):
+                table = table.set_column(at, field, table[at].cast(field.type))
+    return table
 
 
 def _with_durations(table: Any, schema: Any, reading: Reading) -> Any:
@@ -223,13 +237,25 @@ def int96_unit(source: Source) -> str:
     with parquet.ParquetFile(source.path, coerce_int96_timestamp_unit="us") as file:
         if names := [column.path for column in file.schema if column.physical_type == "INT96"]:
             with parquet.ParquetFile(source.path) as usual:
-                schema = usual.read_row_groups([], names).schema
-            for batch in file.iter_batches(columns=names):
-                try:
-                    batch.cast(schema)
-                except pa.ArrowInvalid:
-                    return "us"
+                for pair in zip(
+                    *(x.iter_batches(columns=names) for x in (file, usual)), strict=True
+                ):
+                    if any(map(_wraps_around, *(batch.columns for batch in pair))):
+                        return "us"
     return "ns"
+
+
+def _wraps_around(coarse: Any, fine: Any) -> bool:
+    """Return whether an INT96 column that was read as "us" and as "ns" fits only the former."""
+    if pa.types.is_timestamp(fine.type):
+        # Arrow 18 writes a negative time of day before 1970, which "us" reads as 2**64 ns later
+        us, ns = (x.cast("int64").fill_null(0).to_numpy() for x in (coarse, fine))
+        coarse = coarse.filter((ns % 1000 != 0) | (us != ns // 1000 + 2**64 // 1000))
+    try:
+        coarse.cast(fine.type)
+    except pa.ArrowInvalid:
+        return True
+    return False
 
 
 def _cut_times(table: Any, source: Source) -> Iterator[str]:

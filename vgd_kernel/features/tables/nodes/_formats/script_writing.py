@@ -65,7 +65,7 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
     """Return a table in which no text is a formula, and durations are hours."""
     frame = as_objects(plain(frame))
     for name, column in frame.items():
-        if column.dtype.kind in "iuf" and decimal == ".":
+        if column.dtype.kind in ("iuf" if decimal == "." else "iu"):
             continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
         if kind in ("decimal", "mixed", "mixed-integer"):

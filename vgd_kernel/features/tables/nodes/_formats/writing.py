@@ -140,8 +140,8 @@ def write(
     lost += unsupported(frame, style.format)
     lost += merged_blanks(set(blanks(frame, style.format)))
     if style.format == "parquet" and not style.appends:
-        frames = frame.loc[:, frame.dtypes == "object"].items()
-        if names := [str(name) for name, column in frames if not column.count()]:
+        empty = (name for name, x in frame.items() if x.dtype == object and not x.count())
+        if names := [str(name) for name in empty if not arrow_columns.is_empty_text(frame, name)]:
             lost.append(f"Without values or a type, {listed(names)} got Parquet's type null.")
     try:
         with ExitStack() as locks:
@@ -205,6 +205,8 @@ def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | Non
         if column.dtype.kind in "OU" and kind_of(column) == "text":
             yield from [(str(name), None)] * column.hasnans
             yield from [(str(name), "")] * bool(column.isin([""]).any())
+        elif column.dtype == object and len(column) and not column.count():  # text in pandas 2
+            yield str(name), None
 
 
 def merged_blanks(cells: set[tuple[str, str | None]]) -> list[str]:

@@ -82,6 +82,12 @@ def with_string_types(frame: Any, sources: Any) -> Any:
     return frame
 
 
+def is_empty_text(frame: Any, name: Any) -> bool:
+    """Return whether a column of strings has no values, and so no type in pandas 2."""
+    note = json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(name, "")
+    return "string" in note and frame[name].dtype == object and not frame[name].count()
+
+
 def stored_nans(column: Any) -> Any:
     """Return a mask of the cells that are `STORED_NAN`, or None if there is none."""
     if column.dtype.name not in ("float32", "float64"):
@@ -120,6 +126,8 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
             cells = pa.array(table[at].to_pylist(), field.type)
         elif (is_stored := stored_nans(column)) is not None:
             cells = pa.array(column.to_numpy(), mask=column.isna().to_numpy() & ~is_stored)
+        elif field.name in strings and field.type == pa.null() and column.dtype == object:
+            cells = pa.nulls(len(table), strings[field.name])
         elif field.name in strings and field.type in _string_types() and table[at].nbytes < 2**31:
             cells = table[at].cast(strings[field.name])
         else:
@@ -138,7 +146,7 @@ def object_cells(array: Any) -> Any:
         and (array.cast("int64").fill_null(0).to_numpy() % 1000).any()
     ):
         return np.array(array.cast("string"), object)  # Python's times have no nanoseconds
-    if not re.search(r"<.*(tz=|extension<)|(struct|map)<.*\[ns", str(array.type)):
+    if not re.search(r"arrow.uuid|<.*(tz=|extension<)|(struct|map)<.*\[ns", str(array.type)):
         return array.to_pandas(integer_object_nulls=True).to_numpy(dtype=object, copy=True)
 
     def with_arrays(cell: Any) -> Any:
@@ -190,6 +198,8 @@ def as_declared(frame: Any, *sources: Any) -> Any:
         try:
             if str(field.type) == "time64[ns]" and pd.api.types.infer_dtype(cells) == "string":
                 array = pa.array(pd.to_timedelta(cells).as_unit("ns")).view(field.type)
+            elif str(field.type) == "extension<arrow.uuid>":  # Arrow 18 takes only bytes
+                array = pa.array([getattr(cell, "bytes", cell) for cell in cells], field.type)
             else:
                 array = pa.array(cells, field.type)
         except (pa.ArrowException, TypeError, ValueError, OverflowError):

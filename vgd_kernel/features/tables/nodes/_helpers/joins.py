@@ -8,6 +8,7 @@ import numpy as np
 import pandas as pd
 
 from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_empty_text
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
 from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, parse_numbers
@@ -150,7 +151,7 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
     result = take_rows(left, pairs["left"])
     for name in on if how in ("right", "outer") else ():
         sides = [left[name], right[name]]
-        kinds = {key_kind(side) for side in sides}
+        kinds = {"text" if is_empty_text(x, name) else key_kind(x[name]) for x in (left, right)}
         if kinds == {"text", "number"}:
             sides = [key_text(side) for side in sides]
         elif kinds == {"text", "date"}:

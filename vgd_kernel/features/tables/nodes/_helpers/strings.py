@@ -76,6 +76,8 @@ def spell_cells(values: Any) -> Any:
     if values.dtype.kind == "O" and values.dtype != "category" and not is_strings(values):
         cells = as_objects(values.to_frame()).iloc[:, 0].to_numpy(object, na_value=None)
         values = pd.Series(list(map(spell_cell, cells)), values.index, object, values.name)
+    elif values.dtype.kind in "iu" and isinstance(values.dtype, pd.ArrowDtype):
+        values = values.astype("UInt64" if values.dtype.kind == "u" else "Int64")  # for pandas 2.2
     texts = values.astype("string")
     if values.dtype.kind == "f":
         is_whole = ((values == values.round()) & (values.abs() < 2**53)).fillna(False).astype(bool)
@@ -109,10 +111,13 @@ def split_rows(table: Any, name: str, cells: Any, separator: str = "") -> Any:
         if pa.types.is_map(lists.type):
             lists = lists.cast(pa.list_(lists.type.field(0)))
         sizes = lists.value_lengths().fill_null(0).to_numpy()
-        rows = table.take(sources := np.repeat(np.arange(len(sizes)), np.maximum(sizes, 1)))
+        sources = np.repeat(np.arange(len(sizes)), np.maximum(sizes, 1))
+        rows = table.take(sources).reset_index(drop=True)
         has_item = sizes[sources] > 0
         items = lists.flatten().take(pa.array(has_item.cumsum() - 1, mask=~has_item))
-        return rows.reset_index(drop=True).assign(**{name: from_arrow(pa.table({"": items}))[""]})
+        if items.type.num_fields:  # Arrow 18 cannot convert an empty struct with a required field
+            return rows.assign(**{name: pd.arrays.ArrowExtensionArray(items)})
+        return rows.assign(**{name: from_arrow(pa.table({"": items}))[""]})
 
     def items_of(cell: Any) -> Any:  # JSON may have text in one row and a list in the next
         if isinstance(cell, str):
