@@ -143,7 +143,7 @@ class SqliteDriver:
             except apsw.ExecutionCompleteError:  # there are no rows
                 returns = statement.verb in _USES_ROWS and "returning" in text.lower()
                 if returns or statement.may_only_read:
-                    described = apsw.ext.query_info(connection, text).description
+                    described = apsw.ext.query_info(connection, text, values).description
             rows = list(islice(cursor, most))
         finally:
             cursor.close(force=True)
@@ -175,9 +175,10 @@ class SqliteDriver:
             warnings.update(map(_WHOLE.format, decimals.intersection(divided)))
         described: Sequence[Any] = ()
         if text != sql:
-            described = apsw.ext.query_info(connection, unshadowed(connection, sql)).description
+            describe = partial(apsw.ext.query_info, connection, bindings=[*values])
+            described = describe(unshadowed(connection, sql)).description
             try:
-                apsw.ext.query_info(connection, unshadowed(connection, text))
+                describe(unshadowed(connection, text))
             except apsw.SQLError:
                 text = ""
             if not text or _VIEW.match(sql):  # other programs read the schema too
