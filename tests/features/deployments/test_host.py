@@ -116,6 +116,15 @@ async def test_a_follower_gets_what_was_before_and_what_comes(host):
     assert first == both[0]
 
 
+async def test_the_last_save_pushes_its_warnings_before_it_answers(host):
+    flow, pushed = await host.start(order()), []
+    flow.follow("test", pushed.extend, after=0)
+    contexts = flow.run.contexts
+    contexts.stores[contexts.default].set("t", "rooms", {"timer": object()})
+    await flow.save()
+    assert "Could not save 'rooms'" in pushed[-1]["body"]["text"]
+
+
 async def test_node_types_are_imported_beside_the_loop_since_other_flows_run_there():
     asked = []
 

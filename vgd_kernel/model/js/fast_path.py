@@ -234,8 +234,8 @@ def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
     names = sorted(set(_USES_KEY.findall(source)).difference(handles))
     if names and re.search(r"\b(?:setTimeout|await)\b", source):
-        text = f"A restart ends timers, but restores values that they may use: {', '.join(names)}"
-        yield text, "If that is a lock, reset it in On Start."
+        text = f"A restart ends the timers that may change these keys: {', '.join(names)}"
+        yield text, "If one is a lock, reset it in On Start."
 
 
 class _Groups:

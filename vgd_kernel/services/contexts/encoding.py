@@ -25,6 +25,10 @@ _JAVASCRIPT = 32
 _TYPED = (ArrayValue, ErrorValue, ObjectValue)
 
 
+class _UnsupportedError(ValueError):
+    """A value has an unsupported type; unlike MessagePack's errors, this one says which."""
+
+
 def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
     """Encode a value; ``default`` replaces `extend`.
 
@@ -39,10 +43,10 @@ def encode(value: Any, default: Callable[[Any], Any] | None = None) -> bytes:
         )
     except UnicodeEncodeError:
         return _encode_surrogates(value, default)
+    except (TypeError, OverflowError, _UnsupportedError) as error:
+        raise _UnsupportedError(str(error)) from None
     except (ValueError, RecursionError):
         raise ValueError("it is nested too deeply or contains itself") from None
-    except (TypeError, OverflowError) as error:
-        raise ValueError(str(error)) from None
     return packed
 
 

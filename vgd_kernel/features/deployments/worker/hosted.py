@@ -307,9 +307,10 @@ class HostedFlow:
         self.unwatch(key)
 
     async def save(self) -> None:
-        """Push the current state now."""
+        """Push the current state now, and the warnings about what could not be saved."""
         self.run.contexts.update()
         await self.state.persister.flush(whole=True)
+        self.recording.flush()  # the server closes the link next
 
     async def stop(self) -> None:
         """Stop the run, and push its last records and frame."""
