@@ -8,7 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.services.contexts.local_files import read_text, write_text
+from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue
+from vgd_kernel.services.contexts.local_files import LocalFiles, read_text, write_text
 
 json_values = st.recursive(
     st.none() | st.booleans() | st.integers(-(2**53), 2**53) | st.text(),
@@ -64,3 +65,27 @@ def test_a_text_that_is_no_object_is_refused(text):
 
 def test_an_empty_text_has_no_values():
     assert read_text("") == {}
+
+
+def test_a_circular_value_does_not_change_how_others_are_written():
+    url, date, loop = ObjectValue("instance"), ObjectValue("date"), {}
+    url.own_json, date.held = '"http://localhost/a"', [float("nan"), "Invalid Date", None]
+    loop["me"] = loop
+    text, _ = write_text({"url": url, "date": date, "e": ErrorValue("x", code="E1"), "loop": loop})
+    assert read_text(text) == {
+        "url": "http://localhost/a",
+        "date": None,
+        "e": {"code": "E1"},
+        "loop": {},
+    }
+
+
+@pytest.mark.asyncio
+async def test_a_key_with_a_bigint_is_named_once_and_the_others_are_saved(tmp_path, caplog):
+    store = LocalFiles(tmp_path)
+    store.values["t"] = {"big": [BigInt(1)], "n": 1}
+    for _ in range(2):
+        store.changed("t", "big")
+        assert await store.flush()
+    assert LocalFiles(tmp_path).values == {"t": {"n": 1}}
+    assert caplog.text.count("Could not save 'big'") == 1

@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.errors import PlatformError, ThrownError
+from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.values import in_order, to_json_text
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.write_behind import WriteBehind
@@ -48,6 +49,7 @@ class LocalFiles:
         self._folder = folder
         self._stamps: dict[ScopeId, _Stamp | None] = {}
         self._circular: set[ScopeId] = set()
+        self._refused: set[tuple[ScopeId, Any]] = set()
         self.refresh: Callable[[ScopeId], None] | None = None if cache else self._refresh
         self._writer: WriteBehind[ScopeId] = WriteBehind(
             f"the context folder {folder}",
@@ -125,11 +127,26 @@ class LocalFiles:
         values = self.values.get(scope)
         if values is None:
             return None
-        text, circular = write_text(values)
+        try:
+            text, circular = write_text(values)
+        except ThrownError:
+            writable = {key: item for key, item in values.items() if self._fits(scope, key, item)}
+            text, circular = write_text(writable)
         if circular and scope not in self._circular:
             logger.warning("The context %s contains a circular reference, which was removed", scope)
         (self._circular.add if circular else self._circular.discard)(scope)
         return text.encode("utf-8", "surrogatepass")
+
+    def _fits(self, scope: ScopeId, key: Any, value: Any) -> bool:
+        """Return whether JSON can hold a value, and warn once if it cannot."""
+        try:
+            write_text({key: value})
+        except ThrownError as error:
+            if (scope, key) not in self._refused:
+                logger.warning("Could not save %r in the context %s: %s", key, scope, error)
+            self._refused.add((scope, key))
+            return False
+        return True
 
     def _write(self, batch: Mapping[ScopeId, bytes | None]) -> None:
         for scope, data in batch.items():
@@ -186,6 +203,7 @@ def write_text(values: Mapping[Any, Any]) -> tuple[str, bool]:
 
     Raises:
         ValueError: It is nested more than 200 levels deep.
+        ThrownError: It holds a BigInt.
     """
     try:
         return to_json_text(values, 4), False
@@ -194,13 +212,14 @@ def write_text(values: Mapping[Any, Any]) -> tuple[str, bool]:
 
 
 def _cut(value: Any, around: tuple[int, ...]) -> Any:
+    value = value.for_json() if isinstance(value, ObjectValue) else value
     if not isinstance(value, (dict, list, tuple)):
         return value
     if id(value) in around:
         return UNDEFINED
     around = (*around, id(value))
     if isinstance(value, dict):
-        return {key: _cut(item, around) for key, item in value.items()}
+        return {key: _cut(item, around) for key, item in in_order(value).items()}
     return [_cut(item, around) for item in value]
 
 
