@@ -112,7 +112,7 @@ def _json(text: str) -> Any:
     try:
         value = parse_json(text)
     except ExpressionError as error:
-        raise FlowError(f"The request body is {error}") from None
+        raise FlowError(f"The request body is not valid JSON: {error}") from None
     if not isinstance(value, (dict, list)):
         raise FlowError(
             f"The request body must be a JSON object or array, but got {text[:40]!r}. Send other "
