@@ -536,3 +536,41 @@ async def test_a_compiled_function_keeps_its_globals_error_lines_and_timeout(mak
         assert [(await flow.ask("f"))[0]["n"] for _ in range(2)] == [1, 2]
         assert "(line 2, col 24)" in (await flow.ask("f", 1))[0]["error"]["message"]
         assert "timed out" in (await flow.ask("g", 2))[0]["error"]["message"]
+
+
+@pytest.mark.asyncio
+async def test_the_log_names_a_timer_inside_a_map(make_palette, tmp_path, caplog):
+    entries = [FUNCTION | {"func": "flow.set('m', new Map([['t', setTimeout(() => {}, 1)]]))"}]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+    assert re.search(r"Could not save 'm' .*\(Timeout\)", caplog.text)
+
+
+@pytest.mark.asyncio
+async def test_debug_shows_changes_to_a_message_that_was_sent_without_a_clone(make_palette):
+    code = "node.send(msg, false); node.send(msg); msg.payload = 2; return {payload: 3}"
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        assert [msg["payload"] for msg in await flow.ask("f", 1)] == [2, 1, 3]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("qos", "failures"), [("0", 0), ("1", 1)])
+async def test_a_message_waits_for_a_broker_that_is_connecting(make_palette, qos, failures):
+    clients = asyncio.Queue()
+    server = await asyncio.start_server(lambda *pair: clients.put_nowait(pair), "127.0.0.1", 0)
+    port = server.sockets[0].getsockname()[1]
+    entries = [
+        {"id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": str(port)},
+        FUNCTION | {"func": "this; return msg", "wires": [["m", "g"]]},
+        FUNCTION | {"id": "g", "func": "return msg"},
+        {"id": "m", "type": "mqtt out", "broker": "b", "topic": "a", "qos": qos},
+    ]
+    async with asyncio.timeout(120), server, make_palette().run(entries) as flow:
+        flow.run.send("f", {"payload": "online"})
+        await flow.until(lambda: flow.messages)
+        for _ in range(failures):
+            (await clients.get())[1].close()
+        reader, writer = await clients.get()
+        writer.write(b"\x20\x02\x00\x00")  # CONNACK
+        await reader.readuntil(b"online")
+        writer.close()

@@ -7,6 +7,7 @@ const border = require('../../../services/nodejs/scripts/border');
 const { restored } = require('./contexts');
 
 const PACKAGE = 'node-red';
+const MAX_QUEUED = 1000;
 const FILES = {
   'common/05-junction': ['junction'],
   'common/20-inject': ['inject'],
@@ -184,4 +185,47 @@ const isDue = node =>
   willFire(node.onceTimeout) ||
   (node.type === 'trigger' && Object.values(node.topics).some(each => willFire(each.tout)));
 
-module.exports = { PACKAGE, TRANSFORMS, isDelaying, isDue, loader, doneTimeoutMs };
+/**
+ * Node-RED drops messages while a broker is not connected. As in Python's client, all of them wait
+ * for the first attempt to connect, and those with QoS 1 or 2 also for later ones.
+ */
+function queueWhileOffline(broker, { cloneMessage }) {
+  const { connect, publish } = broker;
+  const waiting = [];
+  let isFirstAttempt = false;
+
+  function retry() {
+    isFirstAttempt = false;
+    const messages = waiting.splice(0);
+    for (const [msg, done] of messages) broker.publish(msg, done);
+    const lost = broker.connected ? 0 : messages.length - waiting.length;
+    if (lost) broker.warn(`The broker is not connected. Dropped messages: ${lost}`);
+  }
+
+  broker.connect = callback => {
+    const before = broker.client;
+    connect(callback);
+    if (broker.client === before) return;
+    isFirstAttempt = true;
+    broker.client.on('connect', retry).on('close', retry);
+  };
+  broker.publish = (msg, done) => {
+    const mayWait = broker.client && !broker.closing && (isFirstAttempt || msg.qos > 0);
+    if (broker.connected || !mayWait) return publish(msg, done);
+    if (waiting.length < MAX_QUEUED) return void waiting.push([cloneMessage(msg), done]);
+    const error = new Error(`${MAX_QUEUED} messages are already queued for the offline broker.`);
+    if (done) done(error);
+    else broker.error(error, msg);
+  };
+  broker.on('close', retry);
+}
+
+module.exports = {
+  PACKAGE,
+  TRANSFORMS,
+  isDelaying,
+  isDue,
+  loader,
+  doneTimeoutMs,
+  queueWhileOffline
+};

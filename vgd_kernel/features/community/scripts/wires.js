@@ -55,6 +55,14 @@ function cross(node, notify, call, msg, receiver) {
   }
 }
 
+/** Like `cross`, but a function may still change what it sends with `node.send(msg, false)`. */
+function crossWire(node, ...rest) {
+  node.sendsOriginals ??= node.type === 'function' && /,\s*false\s*\)/.test(node.func + node.ini);
+  if (!node.sendsOriginals) return cross(node, ...rest);
+  const hop = new Hop(node[WIRED], {}, cause?.msg && cause.delivery);
+  queueMicrotask(() => (cross(node, ...rest), hop.end()));
+}
+
 /** Without a status node, only a node's last status in each report is sent. */
 function status(id, describe) {
   statuses.set(id, describe);
@@ -230,10 +238,10 @@ function carry({ source, destination, msg }) {
   if (port.level === STEPS) {
     const call = ['send', source.id, source.port, causeNumber()];
     if (destination.id === firstRunning(source.node, source.port))
-      cross(source.node, border.notify, call, msg, destination.node);
+      crossWire(source.node, border.notify, call, msg, destination.node);
   } else if (wired.isRemote) {
     const notify = wired.canWait ? border.notifyLater : border.notify;
-    cross(source.node, notify, ['pass', source.id, destination.id], msg, destination.node);
+    crossWire(source.node, notify, ['pass', source.id, destination.id], msg, destination.node);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
