@@ -8,6 +8,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from datetime import datetime, time, timedelta
 from typing import Any, NamedTuple
+from uuid import UUID
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
@@ -252,9 +253,12 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     for name, cells in pairs:
         try:
             is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
-            if not is_arrow and _has_clock_zone(cells):  # Arrow's times would drop it
+            first, type = None if is_arrow else _first_object(cells), None
+            if isinstance(first, time) and first.tzinfo:  # Arrow's times would drop it
                 cells = [x.isoformat() if isinstance(x, time) else x for x in cells]
-            array: Any = cells if is_arrow else pyarrow.array(cells, from_pandas=True)
+            elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
+                cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
+            array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)
         except (pyarrow.ArrowException, OverflowError, TypeError) as error:
             raise SqlError(
                 f'Column "{name}" has no single SQL type ({error}). Convert it first, for example '
@@ -289,10 +293,9 @@ def _sql_type(type: Any, dialect: str) -> str:
     return next((name for start, name in _TYPES.items() if str(type).startswith(start)), "TEXT")
 
 
-def _has_clock_zone(cells: Any) -> bool:
+def _first_object(cells: Any) -> Any:
     is_objects = isinstance(cells, list) or cells.dtype == object
-    first = next((x for x in cells if scalar(x) is not None), None) if is_objects else None
-    return isinstance(first, time) and first.tzinfo is not None
+    return next((x for x in cells if scalar(x) is not None), None) if is_objects else None
 
 
 def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:

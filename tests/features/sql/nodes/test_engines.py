@@ -1037,7 +1037,7 @@ def test_the_settings_of_the_setup_outlast_a_reconnect(desk):
 
 @only("duckdb")
 def test_times_in_seconds_may_be_missing(desk):
-    spans = pd.Series([1, None], dtype="timedelta64[s]")
+    spans = pd.Series(["1s", None], dtype="timedelta64[s]")
     moments = pd.Series(["2026-03-01", None], dtype="datetime64[ms]").dt.tz_localize("UTC")
     rows = desk.rows("SELECT * FROM payload", pd.DataFrame({"d": spans, "t": moments}))
     assert rows == [{"d": 1, "t": datetime(2026, 3, 1, tzinfo=UTC)}, {"d": None, "t": None}]
