@@ -125,11 +125,12 @@ def make_library_paths_absolute() -> None:
     Condition: a thread has its own working directory. Reason: they open files in their own
     threads, which keep the directory that they started in. So this is never undone.
     """
-    normalize: Any = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
+    normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
     if normalize is not None and not isinstance(normalize, partial):
+        anchoring = partial(_absolute_in_polars, normalize)
         for name, module in tuple(sys.modules.items()):
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
-                setattr(module, _POLARS_RESOLVER, partial(_absolute_in_polars, normalize))
+                setattr(module, _POLARS_RESOLVER, anchoring)
     for name in ("pyarrow.fs", "pyarrow.parquet.core"):
         resolve = getattr(arrow := sys.modules.get(name), _ARROW_RESOLVER, None)
         if resolve is not None and not isinstance(resolve, partial):
