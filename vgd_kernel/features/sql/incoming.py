@@ -123,7 +123,7 @@ def folded(name: str) -> str:
 
 
 def clock_duration(value: timedelta) -> str:
-    """Return a duration as MySQL reads it: -30:00:00."""
+    """Return a duration as servers read elapsed time: -30:00:00."""
     hours, rest = divmod(abs(value), timedelta(hours=1))
     clock = f"{hours}:{rest.seconds // 60:02}:{rest.seconds % 60:02}.{rest.microseconds:06}"
     return "-" * (value.days < 0) + clock.removesuffix(".000000")

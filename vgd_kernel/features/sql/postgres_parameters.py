@@ -9,15 +9,39 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from itertools import pairwise
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import as_json
+from vgd_kernel.features.sql.incoming import as_json, clock_duration
 from vgd_kernel.features.sql.statements import Statement
 
 _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
 _OPERATORS = ("*", "+", "-")
+
+
+def adapt_durations(connection: Any) -> None:
+    """Make psycopg send durations in hours; to PostgreSQL, a day has 23 to 25."""
+    from psycopg.types.datetime import IntervalLoader, TimedeltaDumper
+
+    class ElapsedDumper(TimedeltaDumper):
+        def dump(self, obj: timedelta) -> bytes:
+            return clock_duration(obj).encode()
+
+    class ElapsedLoader(IntervalLoader):
+        """Avoids the loader in C, which in psycopg 3.2 misreads -30:00:00."""
+
+    connection.adapters.register_dumper(timedelta, ElapsedDumper)
+    connection.adapters.register_loader("interval", ElapsedLoader)
+
+
+def in_hours(value: Any) -> Any:
+    """Return a parameter with its durations in hours; psycopg2 has only global adapters."""
+    from psycopg2.extensions import AsIs
+
+    if type(value) in (list, tuple):
+        return type(value)(map(in_hours, value))
+    return AsIs(f"'{clock_duration(value)}'::interval") if isinstance(value, timedelta) else value
 
 
 def describe(

@@ -29,7 +29,13 @@ from vgd_kernel.features.sql.incoming import (
     quoted,
 )
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
-from vgd_kernel.features.sql.postgres_parameters import describe, parameters_of, takes_json
+from vgd_kernel.features.sql.postgres_parameters import (
+    adapt_durations,
+    describe,
+    in_hours,
+    parameters_of,
+    takes_json,
+)
 from vgd_kernel.features.sql.results import Fetched, fits_float
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
@@ -233,6 +239,7 @@ class ServerDriver:
         self._raw, self._verbs = self._connection.connection.dbapi_connection, []
         if self._engine.driver == "psycopg" and not self._connection.info.get("has_notices"):
             self._raw.add_notice_handler(self._note)
+            adapt_durations(self._raw)
             self._connection.info["has_notices"] = True
         if self._settings and not self._connection.info.get("has_settings"):  # it is a new one
             for statement in self._settings:
@@ -351,6 +358,7 @@ class ServerDriver:
             if isinstance(value, list):
                 with self._cursor() as cursor:
                     values[at] = as_json(value) if takes_json(cursor, statement, at) else value
+            values[at] = in_hours(values[at])
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))

@@ -294,6 +294,8 @@ def _typed_if_empty(cells: Any, declared: str, database: Database) -> Any:
     if match := re.match(r"(?i)(?:DECIMAL|NUMERIC)\D*\d+, ?([12]?\d)\)", declared):
         exact = pyarrow.decimal128(38, scale := int(match[1]))
         kind = "int64" if not scale else exact if database.exact_decimals else "double"
+    elif declared == "DECIMAL" and database.exact_decimals:  # only values would have a scale
+        kind = pyarrow.decimal128(38, 9)
     is_empty = kind and isinstance(cells, list) and all(cell is None for cell in cells)
     return pyarrow.nulls(len(cells), kind) if is_empty else cells
 
@@ -342,7 +344,8 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
     if not kinds <= _NATIVE_TYPES:
         cells = list(map(plain, cells))
     elif kinds == {Decimal}:
-        if all(cell.as_tuple().exponent == 0 for cell in present):  # as sums of integers are
+        is_whole = all(cell.as_tuple().exponent == 0 for cell in present)  # as sums of integers are
+        if is_whole and (not exact_decimals or -(2**63) <= min(present) <= max(present) < 2**63):
             return _series(list(map(plain, cells)), plain, exact_decimals)
         # a quotient has more digits than a float, but they are not data
         if not exact_decimals and all(

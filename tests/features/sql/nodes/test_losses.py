@@ -1,8 +1,10 @@
 """A stored column gets a warning for each thing that it loses."""
 
+from datetime import timedelta
 from decimal import Decimal
 
 import pandas as pd
+import pyarrow as pa
 import pytest
 from sql_nodes import Desk, call
 
@@ -93,3 +95,42 @@ def test_a_decimal_column_without_values_keeps_its_type(stack, url, engine, is_e
         exact_decimals=is_exact,
     )
     assert str(to_arrow(as_declared(table)).schema.types[0]) == type
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
+def test_durations_reach_postgresql_as_elapsed_time(stack, url, driver):
+    spans = [timedelta(seconds=-5.5), timedelta(hours=30), timedelta(days=-73_000)]
+    texts = ["-00:00:05.5", "30:00:00", "-1752000:00:00"]
+    url = f"postgresql+{driver}://{url.partition('://')[2]}"
+    desk, table = Desk(stack, engine="server", credentials={"url": url}), pd.DataFrame({"d": spans})
+    sql = "SELECT CAST(:one AS TEXT) AS one, CAST(:many AS INTERVAL[])::TEXT AS many"
+    expected = {"one": texts[0], "many": "{" + ",".join(texts) + "}"}
+    assert desk.rows(sql, {"one": pd.Timedelta(spans[0]), "many": spans}) == [expected]
+    if driver == "psycopg":
+        assert [x["d"] for x in desk.rows("SELECT d::TEXT FROM payload", table)] == texts
+        desk.ask("", table, table=f"{desk.table}_spans")
+        assert [x["d"] for x in desk.rows("SELECT d::TEXT FROM @_spans")] == texts
+        assert desk.rows("SELECT d FROM @_spans", output="dataframe")["d"].tolist() == spans
+
+
+@pytest.mark.integration
+def test_exact_decimals_return_from_postgresql_as_decimals(stack, url):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    table = pa.table(
+        {"id": pa.array([1, 2**64 - 1], "u8"), "net": pa.nulls(2, pa.decimal128(9, 3))}
+    )
+    desk.ask("", table, table=f"{desk.table}_wide")
+    stored = desk.rows("SELECT * FROM @_wide", output="dataframe", exact_decimals=True)
+    result = to_arrow(as_declared(stored))
+    assert result.to_pydict() == table.to_pydict()
+    assert all(map(pa.types.is_decimal, result.schema.types))
+
+
+@pytest.mark.parametrize(("dtype", "count"), [("float32", 0), ("float64", 1)])
+def test_single_precision_rounds_only_doubles(dtype, count):
+    table, database = (
+        pd.DataFrame({"x": [1 / 3]}, dtype=dtype),
+        Database(engine="duckdb", table="t"),
+    )
+    assert len([*losses(Arguments(table, table), "", database, {"t": {"x": "FLOAT"}})]) == count

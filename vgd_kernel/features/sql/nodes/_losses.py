@@ -60,6 +60,8 @@ def losses(
     adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
         cells, effect = _cells(columns.get(name, ()), type), ""
+        if type in _SINGLE and str(getattr(columns.get(name), "dtype", "")).lower() == "float32":
+            continue
         if TEXT.match(type) and adds_zero:
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
