@@ -429,3 +429,16 @@ def test_int96_timestamps_that_would_wrap_are_not_scanned(tmp_path):
     files = [File.of(source) for source in local_sources("t.parquet", Options().guard)]
     with pytest.raises(NotScannedError, match="INT96"):
         scan_parquet(files, Options(), tmp_path)
+
+
+def test_a_partition_key_that_spells_an_empty_cell_gets_a_warning():
+    rows = pd.DataFrame({"key": ["__HIVE_DEFAULT_PARTITION__", "a", None], "n": [1, 2, 3]})
+    style = Style(partition_by=("key",))
+    (warning,) = write_partitions([rows], "o", style, LocalPublishing(), Options())
+    assert "read back as an empty cell" in warning
+
+
+def test_times_of_day_are_iso_text_in_json():
+    rows = pd.DataFrame({"at": [datetime.time(7, 30), datetime.time(7, 30, 0, 120)]})
+    write(rows, "o.json", Style(), LocalPublishing(), Options())
+    assert Path("o.json").read_text() == '[{"at":"07:30:00"},{"at":"07:30:00.000120"}]'

@@ -202,3 +202,39 @@ def test_a_canvas_edit_keeps_sql_syntax_as_it_was_typed():
     for text in ("case when kg > 60 then 1 else 0 end", "kg between 1 and 3", "kg is null"):
         assert sugar._respelled(text) == text
     assert sugar._respelled("kg>1") == "kg > 1"
+
+
+@pytest.mark.parametrize("dtype", ["str", "string", "object", "category"])
+@pytest.mark.parametrize(
+    ("action", "by", "expected"),
+    [
+        ("down", [], ["", None, "x", "x", "x"]),
+        ("down", ["g"], ["", None, "x", "x", ""]),
+        ("up", [], ["x", "x", "x", "", ""]),
+    ],
+)
+def test_an_empty_string_stays_if_nothing_fills_it(dtype, action, by, expected):
+    table = pd.DataFrame(
+        {"g": [1, 1, 1, 1, 2], "s": ["", None, "x", "", ""]}, index=[1, 1, 0, 2, 3]
+    )
+    table["s"] = table["s"].astype(dtype).mask(table["s"].isna())
+    step = CleanTable(rules=[{"action": action, "columns": ["s"], "by": by}])
+    assert rows(step.apply(table)[0][["s"]]) == [(cell,) for cell in expected]
+
+
+@pytest.mark.integration
+def test_a_query_keeps_unfilled_strings_and_small_differences():
+    times = [1700000000.250001, -1700000000.25, 1700000001.250001]
+    table = pd.DataFrame({"g": [1, 1, 2], "t": times, "s": ["", "x", ""]})
+    total = GroupRows(by=["g"], summaries=[{"column": "t", "function": "sum"}])
+    for step, expected in (
+        (CleanTable(rules=[{"action": "down", "columns": ["s"]}]), ["", "x", "x"]),
+        (add("t - 1700000000.25"), [time - 1700000000.25 for time in times]),
+        (add("-1700000000.25 + t"), [time - 1700000000.25 for time in times]),
+        (add("t - 1700000000.25 > 0"), [True, False, True]),
+        (add("g + 1700000000.15 - 1700000000.05"), [1.1, 1.1, 2.1]),
+        (total, [times[0] + times[1], times[2]]),
+    ):
+        result = lowering.collect(query_of(table, [(step, [])]), run)
+        for frame in (step.apply(table)[0], result.frame):
+            assert frame.iloc[:, -1].tolist() == expected, step

@@ -119,6 +119,22 @@ def test_unchanged_columns_keep_nan_and_their_string_type(monkeypatch, lazy_rows
         assert repr(copy[name].to_pylist()) == repr(floats), name
 
 
+@pytest.mark.parametrize("lazy_rows", [0, 1000])
+def test_calculated_columns_have_null_for_nan(monkeypatch, lazy_rows):
+    configure(monkeypatch, table_lazy_rows=lazy_rows)
+    floats = [float("nan"), 1.5, None] * 1000
+    parquet.write_table(pa.table({"id": range(3000), "x": floats, "y": floats}), "in.parquet")
+    flow = Flow("calculate")
+    last = flow.read_table("in.parquet")
+    formulas = ["x", "x * 2", "round(x, 1)", "abs(-x)", "case when id >= 0 then x end"]
+    for at, formula in enumerate([*formulas, "if(id >= 0, x, 1)", "previous(x)", "x - max(x)"]):
+        last = last.add_column(f"c{at}", formula)
+    last.clean_table([{"action": "down", "columns": ["y"]}]).write_table("out.parquet")
+    assert not problems(finished(flow))
+    columns = parquet.read_table("out.parquet").to_pydict()
+    assert [name for name, cells in columns.items() if "nan" in repr(cells)] == ["x"]
+
+
 def json_cells(texts):
     """Return an array of the type `pa.json_()`, which pyarrow 18 reads but has no name for."""
     field = pa.field("", pa.string(), metadata={"ARROW:extension:name": "arrow.json"})

@@ -78,7 +78,18 @@ class Table:
     def assign(self, codes: Mapping[str, str]) -> str:
         """Return the code of the table with columns added or replaced; ``codes`` by name."""
         changes = {name: code for name, code in codes.items() if code != self.column(name)}
+        changes = {name: self._without_nans(code) for name, code in changes.items()}
         return f"{self.name}.assign({keywords(changes)})" if changes else self.name
+
+    def _without_nans(self, code: str) -> str:
+        """Keep a file's NaNs out of a calculated column, as a query does."""
+        if self.frame is None:
+            return code
+        from vgd_kernel.features.tables.nodes._helpers.arrow_columns import stored_nans
+
+        used = (x for x in self.frame.columns if isinstance(x, str) and self.column(x) in code)
+        has_nans = any(stored_nans(self.frame[name]) is not None for name in used)
+        return f"nan_as_empty({code})" if has_nans else code
 
     def warn(self, *sentences: str) -> None:
         """Add warnings, each only once."""

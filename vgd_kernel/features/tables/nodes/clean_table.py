@@ -165,21 +165,23 @@ class Cleaning(Item):
         return f"{code}.mask({code}.isin([{value.code}]){f', {new.code}' if new else ''})"
 
     def _filled(self, table: Table, name: str, field: str) -> str:
-        method = _FILLS[self.action]
+        method, rest = _FILLS[self.action], ""
         if is_copy := self.action in ("down", "up"):
             code = _with_gaps(table, name)
+            if code.endswith('.isin([""]))'):  # empty strings stay where nothing fills them
+                rest = f".fillna({_plain(table, name)})"
             code = f"parse_numbers({code})" if _fills_as_floats(table, name) else code
         else:
             code = numbers(table, name, f"{field}.columns")
             code = _with_fractions(table, name, code, is_chosen=bool(self.columns))
         if keys := list(dict.fromkeys(self.by)):
-            return f"fill_groups({code}, {table}[{literal(keys)}], {literal(method)})"
+            return f"fill_groups({code}, {table}[{literal(keys)}], {literal(method)}){rest}"
         if self.action == "interpolate":
             return f'float_math({code}.interpolate(limit_area="inside"), "*", 1)'
         fill = f"column_{method}({code})"
         if table.frame is not None and (own := table.frame[name].dtype.name).lower() == "float32":
             fill = f"pd.Series({fill}, index={table}.index, dtype={literal(own)})"
-        return f"{code}.{method}()" if is_copy else f"{code}.fillna({fill})"
+        return f"{code}.{method}(){rest}" if is_copy else f"{code}.fillna({fill})"
 
     def _number(self, table: Table, name: str, field: str) -> str:
         if table.kind(name) != "text" and table.frame is not None:

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import (
+    NULL,
     folder_name,
     is_partitioned,
     typed_values,
@@ -150,3 +151,5 @@ def _partitions(
         for key, kind in kinds.items()
         if kind_of(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
     ]
+    for key in (key for key in keys if NULL in texts[key]):
+        warnings.append(f"In column {quoted(key)}, {NULL} will be read back as an empty cell.")

@@ -266,7 +266,8 @@ def clean_sum(totals: Any, magnitudes: Any) -> Any:
     with np.errstate(all="ignore"):
         scale = 10.0 ** np.clip(14 - np.floor(np.log10(magnitude)), 0, 22)
         rounded = np.rint(total * scale) / scale + 0.0
-        is_noise = (abs(rounded - total) <= magnitude * 2.0**-51) & (magnitude < 1e14)
+        share = np.where((rounded == 0) & (magnitude >= 1e6), 0.375, 1.0)  # large terms that cancel
+        is_noise = (abs(rounded - total) <= magnitude * share * 2.0**-51) & (magnitude < 1e14)
     return pd.Series(np.where(is_noise, rounded, total), index=totals.index, dtype=totals.dtype)
 
 

@@ -72,8 +72,10 @@ def parse_numbers(values: Any) -> Any:
 
 
 def nan_as_empty(values: Any) -> Any:
-    """Turn NaN into an empty cell; the nullable types of pandas 2 treat it as a value."""
-    if isinstance(values.dtype, np.dtype) or values.dtype.kind != "f":
+    """Turn NaN into an empty cell; to a file and to pandas 2's nullable types, it is a value."""
+    if isinstance(values, np.ndarray) and values.dtype.kind == "f":
+        return np.where(np.isnan(values), np.nan, values)
+    if not isinstance(values, pd.Series) or values.dtype.kind != "f":
         return values
     is_nan = values.ne(values)
     return values.mask(is_nan) if is_nan.any() else values

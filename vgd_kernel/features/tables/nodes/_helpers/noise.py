@@ -17,6 +17,8 @@ def drop_noise(numbers: Any, sizes: Any) -> Any:
         scale = np.where(is_large, 1e4, 1e8)
         if (is_huge := sizes >= 1e10).any():
             scale[is_huge] = np.where(sizes[is_huge] < 1e13, 1e2, np.nan)
+        # terms that cancel bring only their own rounding, less than a microsecond of epoch seconds
+        sizes = sizes - 0.75 * is_large * (sizes - abs(numbers))
     rounded = numbers * scale
     np.rint(rounded, out=rounded)
     rounded /= scale
@@ -24,7 +26,7 @@ def drop_noise(numbers: Any, sizes: Any) -> Any:
     error = rounded - numbers
     np.abs(error, out=error)
     error *= 2.0**51
-    is_noise = error <= sizes
+    is_noise = (error <= sizes) & ((rounded != 0) | (numbers == 0))
     return rounded if is_noise.all() else np.where(is_noise, rounded, numbers)
 
 

@@ -43,7 +43,7 @@ def for_json(cell: Any) -> Any:
         return {str(key): for_json(item) for key, item in cell.items()}
     if isinstance(cell, list | tuple | set):
         return [for_json(item) for item in cell]
-    if type(cell) is datetime.date:
+    if type(cell) in (datetime.date, datetime.time):
         return cell.isoformat()
     if isinstance(cell, datetime.date) and not pd.isna(cell):
         unit: Any = "nanoseconds" if getattr(cell, "nanosecond", 0) else "microseconds"

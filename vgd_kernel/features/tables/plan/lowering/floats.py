@@ -26,7 +26,8 @@ def split(numbers: pl.Expr) -> tuple[pl.Expr, pl.Expr]:
 def clean_sum(high: pl.Expr, low: pl.Expr, magnitude: pl.Expr) -> pl.Expr:
     """Combine the sums of `split` and of the absolute values like the reference's helper."""
     total, size, scale, rounded = map(pl.field, ("total", "size", "scale", "rounded"))
-    is_noise = ((rounded - total).abs() <= size * 2.0**-51) & (size < 1e14)
+    share = pl.when(rounded == 0, size >= 1e6).then(0.375).otherwise(1.0)
+    is_noise = ((rounded - total).abs() <= size * share * 2.0**-51) & (size < 1e14)
     return (
         pl.struct(total=high + low, size=magnitude)
         .struct.with_fields(scale=10.0 ** (14 - size.log10().floor()).clip(0, 22))
