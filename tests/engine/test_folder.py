@@ -381,7 +381,12 @@ async def test_polars_finds_the_files_of_its_caller_wherever_its_threads_are(lau
 @per_thread
 @pytest.mark.parametrize(
     ("call", "warnings"),
-    [("duckdb.read_csv", 1), ("duckdb.connect().read_csv", 0), ("joblib.Parallel(2)", 1)],
+    [
+        ("duckdb.read_csv", 1),
+        ("duckdb.connect().read_csv", 0),
+        ("joblib.Parallel(2)", 1),
+        ("pl.sql", 1),
+    ],
 )
 async def test_files_in_a_pool_of_the_whole_process_get_a_warning(launch, call, warnings):
     flow = await launch("a", python(f"{call}('t.csv')"))

@@ -26,8 +26,10 @@ from vgd_kernel.system import patches, thread_directory
 
 ResultT = TypeVar("ResultT")
 
-_SHARED_POOL = re.compile(r"\b(?:duckdb\.(?!connect\b)\w+|Parallel)(?=\()")
-"""Calls of DuckDB's default connection and of joblib, whose workers serve the whole process."""
+_SHARED_POOL = re.compile(
+    r"\b(?:duckdb\.(?!connect\b)\w+|Parallel|pl\.sql|SQLContext|PartitionBy)(?=\()"
+)
+"""Calls of DuckDB, joblib and polars that leave relative paths to workers of the whole process."""
 
 
 class FolderUse:

@@ -2,6 +2,7 @@
 
 import pickle
 import sys
+from types import ModuleType
 
 import numpy as np
 import pandas as pd
@@ -24,6 +25,11 @@ TABLE = pd.DataFrame(
     index=DAYS,
 )
 TABLE.attrs["unit"] = "m"
+
+
+def test_a_value_is_packed_while_another_thread_imports_pandas(monkeypatch):
+    monkeypatch.setitem(sys.modules, "pandas", ModuleType("pandas"))
+    assert unpack(pack({"payload": 1}, arrow=True)) == {"payload": 1}
 
 
 def test_a_table_in_a_message_travels_as_arrow_and_stays_what_it_was():

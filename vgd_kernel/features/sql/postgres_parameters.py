@@ -20,28 +20,35 @@ _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  
 _OPERATORS = ("*", "+", "-")
 
 
+def _interval(value: timedelta) -> str:
+    """Return days and time with one sign; -1 day +23:59:55 is an hour off at a clock change."""
+    days, rest = divmod(abs(value), timedelta(days=1))
+    sign = "-" * (value.days < 0)
+    return f"{sign}{days} days {sign}{clock_duration(rest)}"
+
+
 def adapt_durations(connection: Any) -> None:
-    """Make psycopg send durations in hours; to PostgreSQL, a day has 23 to 25."""
+    """Make psycopg send durations with one sign."""
     from psycopg.types.datetime import IntervalLoader, TimedeltaDumper
 
-    class ElapsedDumper(TimedeltaDumper):
+    class SignedDumper(TimedeltaDumper):
         def dump(self, obj: timedelta) -> bytes:
-            return clock_duration(obj).encode()
+            return _interval(obj).encode()
 
     class ElapsedLoader(IntervalLoader):
         """Avoids the loader in C, which in psycopg 3.2 misreads -30:00:00."""
 
-    connection.adapters.register_dumper(timedelta, ElapsedDumper)
+    connection.adapters.register_dumper(timedelta, SignedDumper)
     connection.adapters.register_loader("interval", ElapsedLoader)
 
 
-def in_hours(value: Any) -> Any:
-    """Return a parameter with its durations in hours; psycopg2 has only global adapters."""
+def with_intervals(value: Any) -> Any:
+    """Return a parameter whose durations have one sign; psycopg2 has only global adapters."""
     from psycopg2.extensions import AsIs
 
     if type(value) in (list, tuple):
-        return type(value)(map(in_hours, value))
-    return AsIs(f"'{clock_duration(value)}'::interval") if isinstance(value, timedelta) else value
+        return type(value)(map(with_intervals, value))
+    return AsIs(f"'{_interval(value)}'::interval") if isinstance(value, timedelta) else value
 
 
 def describe(

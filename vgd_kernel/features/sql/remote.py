@@ -32,9 +32,9 @@ from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, t
 from vgd_kernel.features.sql.postgres_parameters import (
     adapt_durations,
     describe,
-    in_hours,
     parameters_of,
     takes_json,
+    with_intervals,
 )
 from vgd_kernel.features.sql.results import Fetched, fits_float
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
@@ -358,7 +358,7 @@ class ServerDriver:
             if isinstance(value, list):
                 with self._cursor() as cursor:
                     values[at] = as_json(value) if takes_json(cursor, statement, at) else value
-            values[at] = in_hours(values[at])
+            values[at] = with_intervals(values[at])
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))

@@ -70,11 +70,13 @@ def unpack(parts: Parts) -> Any:
 class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
     def __init__(self, file: Any, buffers: list[pickle.PickleBuffer], arrow: bool) -> None:
         super().__init__(file, protocol=5, buffer_callback=buffers.append)
-        pandas = sys.modules.get("pandas")  # without it nothing here is a table
+        # without it nothing here is a table, nor while another thread is still importing it
+        pandas: Any = sys.modules.get("pandas")
+        has_pandas = hasattr(pandas, "DataFrame") and hasattr(pandas, "Series")
         self._reducers: dict[type, Callable[[Any], Any]] = {}
-        if pandas is not None and arrow != knows_arrow():
+        if has_pandas and arrow != knows_arrow():
             self._reducers = {pandas.DataFrame: _as_columns, pandas.Series: _as_columns}
-        elif pandas is not None and arrow:
+        elif has_pandas and arrow:
             self._reducers = {pandas.DataFrame: _as_arrow}
 
     def reducer_override(self, value: Any) -> Any:

@@ -99,13 +99,13 @@ def test_a_decimal_column_without_values_keeps_its_type(stack, url, engine, is_e
 
 @pytest.mark.integration
 @pytest.mark.parametrize("driver", ["psycopg", "psycopg2"])
-def test_durations_reach_postgresql_as_elapsed_time(stack, url, driver):
-    spans = [timedelta(seconds=-5.5), timedelta(hours=30), timedelta(days=-73_000)]
-    texts = ["-00:00:05.5", "30:00:00", "-1752000:00:00"]
+def test_durations_reach_postgresql_with_their_days_and_one_sign(stack, url, driver):
+    spans = [timedelta(seconds=-5.5), timedelta(hours=30), timedelta(hours=-30)]
+    texts = ["-00:00:05.5", "1 day 06:00:00", "-1 days -06:00:00"]
     url = f"postgresql+{driver}://{url.partition('://')[2]}"
     desk, table = Desk(stack, engine="server", credentials={"url": url}), pd.DataFrame({"d": spans})
     sql = "SELECT CAST(:one AS TEXT) AS one, CAST(:many AS INTERVAL[])::TEXT AS many"
-    expected = {"one": texts[0], "many": "{" + ",".join(texts) + "}"}
+    expected = {"one": texts[0], "many": '{{{},"{}","{}"}}'.format(*texts)}
     assert desk.rows(sql, {"one": pd.Timedelta(spans[0]), "many": spans}) == [expected]
     if driver == "psycopg":
         assert [x["d"] for x in desk.rows("SELECT d::TEXT FROM payload", table)] == texts
