@@ -368,6 +368,6 @@ async def test_a_function_that_hangs_fails_its_message_and_a_package_has_time_to
     async with palette.run(entries) as flow:
         flow.run.send("g", {"payload": True})
         await flow.until(lambda: flow.messages)
-        assert 'while "f" was processing' in flow.messages[0]["error"]["message"]
+        assert '"function (f)" was processing' in flow.messages[0]["error"]["message"]
         assert payloads(await flow.ask("g", False)) == [False]
     assert flow.run.contexts.read("global") == {"closed": True}

@@ -115,3 +115,23 @@ def test_a_bad_rule_is_named_before_the_start(
     with pytest.raises(NodeConfigError, match=seen) as caught:
         play("change", {"rules": [fields]}, {})
     assert caught.value.problems[0].field.startswith("rules.0")
+
+
+@pytest.mark.parametrize(
+    ("selection", "target"),
+    [(".l[id='b']", "a.on"), (".l[1]", "a.on"), (".l", "a[1].on"), (".l[id!='c']", "a[1].on")],
+)
+def test_jsonata_selects_the_stored_object(play: Play, selection: str, target: str) -> None:
+    rules = [
+        {"t": "set", "p": "o", "pt": "flow", "to": "payload", "tot": "msg", "dc": True},
+        {"t": "set", "p": "a", "to": f"$flowContext('o'){selection}", "tot": "jsonata"},
+        {"t": "set", "p": target, "to": "true", "tot": "bool"},
+        {"t": "set", "p": "payload", "to": "o.l", "tot": "flow"},
+    ]
+    outcome = play("change", {"rules": rules}, {"payload": {"l": [{"id": "a"}, {"id": "b"}]}})
+    assert outcome.outputs[0][0]["payload"] == [{"id": "a"}, {"id": "b", "on": True}]
+
+
+def test_an_empty_context_inherits_nothing(play: Play) -> None:
+    outcome = play("function", {"func": "return {payload: typeof flow.get('toString')};"}, {})
+    assert outcome.outputs[0][0]["payload"] == "undefined"

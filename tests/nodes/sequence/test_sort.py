@@ -111,3 +111,10 @@ def test_plain_values_are_in_order_and_equal_ones_stay_as_they_were(
     for (place, value), (next_place, next_value) in pairwise(found):
         assert value >= next_value if descending else value <= next_value
         assert value != next_value or place < next_place
+
+
+@pytest.mark.asyncio
+async def test_a_list_is_sorted_in_place() -> None:
+    items = [2, 1]
+    outcome = await run_node(Sort.parse({"targetType": "msg"}), [{"payload": items, "raw": items}])
+    assert outcome.outputs[0][0]["raw"] == [1, 2]

@@ -10,6 +10,7 @@ import ctypes
 import json
 import re
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import cache, lru_cache, partial
@@ -48,6 +49,18 @@ TIMEOUT_MS = 5_000
 """The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""
 
 _CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
+_CONTEXT_PART = re.compile(
+    r"""\s*\$(flow|global)Context\(\s*(["'])([A-Za-z_][\w.]*)\2\s*\)((?:\.[A-Za-z_]\w*)*)"""
+    r"(?:\[(\d+)\]|(\[[^\[\]]*[=<>][^\[\]]*\]))?\s*\Z"
+)
+"""Matches a path into a context value, which may end with an index or a comparison."""
+_INEXACT = re.compile(
+    r"\$(?:eval|formatBase|fromMillis|reduce|spread|toMillis|trim)\b"
+    r"|\$number\b(?!\s*\(\s*[^\s)])"  # without an argument that `with_numerals` can check
+    r"|\$match\b.*/.*(?:\(.*\||\|.*\(|\)[?*{]).*/",  # with a group that may stay unmatched
+    re.DOTALL,
+)
+"""Matches the functions for which only jsonata.js always gives Node-RED's result."""
 _WRITES = re.compile(r"&|\$string\b")
 """Matches string conversions, in which the library writes ``null`` for unsupported values."""
 _CIRCULAR = "A context value could not be converted"
@@ -121,17 +134,42 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
         scope: Any = value[1]
         context, key = ctx.context(scope), value[3]
         return lambda msg, bindings=None: context.get(key)
-    compile = _compiled if has_jsonatapy() else _compiled_by_reference
+    is_native = has_jsonatapy() and _INEXACT.search(text) is None
+    compile = _compiled if is_native else _compiled_by_reference
     if ctx is None or "$moment" not in text:
 
         def library(text: str) -> Evaluate:
-            if not has_jsonatapy():
+            if not is_native:
                 return compile(text, ctx, None)
             return with_numerals(text, lambda text: _compiled(text, ctx, None))
 
+        if ctx is not None and (part := _CONTEXT_PART.match(text)):
+            return _with_stored_objects(library(text), part, ctx)
         return compile_selector(text, library) or library(text)
     moments = Moments(ctx)
     return moments.around(compile(text, ctx, moments))
+
+
+def _with_stored_objects(evaluate: Evaluate, part: re.Match[str], ctx: Context) -> Evaluate:
+    """Return an evaluator that gives a context's own objects instead of the library's copies."""
+    scope: Any = part[1]
+    context, path = ctx.context(scope), part[3] + part[4] + (f"[{part[5]}]" if part[5] else "")
+
+    def select(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        result = evaluate(msg, bindings)
+        if not isinstance(result, (dict, list)):
+            return result
+        stored = context.get(path)
+        with suppress(TypeError, ValueError, RecursionError):  # absent, or not comparable
+            if not part[6] or type(stored) is not list:
+                return stored if type(stored) is type(result) and stored == result else result
+            if isinstance(result, dict):
+                return stored[stored.index(result)]
+            place = -1
+            return [stored[place := stored.index(item, place + 1)] for item in result]
+        return result
+
+    return select
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Evaluates JSONata with jsonata.js in V8, where the faster ``jsonatapy`` is not installed.
+"""Evaluates JSONata with jsonata.js in V8, where the faster ``jsonatapy`` is absent or differs.
 
 The JavaScript side is ``labextension/libraries/jsonata.mjs``.
 """

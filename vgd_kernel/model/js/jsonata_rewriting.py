@@ -83,7 +83,7 @@ def read_numeral(text: str) -> float:
     number = float(text) if _DECIMAL.fullmatch(text) else math.inf
     if math.isinf(number):
         raise ValueError(f"D3030: Cannot convert '{text}' to number")
-    return int(number) if number == int(number) else number
+    return int(number) if number == int(number) and abs(number) < 2**53 else number
 
 
 FUNCTIONS: dict[str, Callable[[Any], Any]] = {
@@ -111,6 +111,8 @@ _OPERAND = re.compile(r"[\w$)\]}\"'`]\Z")
 _OPERATORS = frozenset({"and", "or", "in"})
 
 _OF_PATH = re.compile(r"\$number\(\s*([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)\s*\)")
+_NESTED = re.compile(r"[\w)\]]\s*[\[{]|\.\s*[$(\[{]")
+"""Matches filters and steps, in which a path does not start at the message."""
 
 _HARD = re.compile(r"\(\?(?:[=!]|<[=!])|\\[1-9k]")
 """Matches what the library does not support: lookaround and backreferences."""
@@ -266,15 +268,18 @@ def register_functions(expression: Any) -> None:
 
 # The library's ``$number`` accepts strings that jsonata.js rejects: ``" 5"``, ``.5``, ``5.``,
 # ``+5``. The strict replacement is several times slower, so it is used only when a message has such
-# a string at a path that the expression converts: ``$number(payload.value)``.
+# a string at a path that the expression converts: ``$number(payload.value)``, or when the
+# argument is not such a path.
 
 
 def with_numerals(text: str, compile: Callable[[str], Callable[..., Any]]) -> Callable[..., Any]:
     """Return an evaluator whose ``$number`` is strict for strings in the message."""
     quick, exact = compile(text), list[Callable[..., Any]]()
     paths = [path.split(".") for path in _OF_PATH.findall(text)]
-    if not paths:
+    if "$number" not in text:
         return quick
+    if len(paths) < text.count("$number") or _NESTED.search(text):
+        return compile(_exact(text))
 
     def evaluate(msg: Any, bindings: dict[str, Any] | None = None) -> Any:
         for keys in paths:
@@ -291,9 +296,16 @@ def with_numerals(text: str, compile: Callable[[str], Callable[..., Any]]) -> Ca
 
 
 def _exact(text: str) -> str:
-    """Return an expression with our function in the place of the library's."""
-    calls = (token for token in tokens(text) if text.startswith("$number(", token.start))
-    return replaced(text, ((call, "$numeral") for call in calls))
+    """Return an expression in which our function reads the argument of each ``$number``."""
+    changes, is_call, previous = list[tuple[Token, str]](), list[bool](), ""
+    for token in tokens(text):
+        if token.text == "(":
+            is_call.append(previous == "$number")
+            changes.append((token, "($numeral(" if is_call[-1] else "("))
+        elif token.text == ")" and is_call and is_call.pop():
+            changes.append((token, "))"))
+        previous = token.text
+    return replaced(text, changes)
 
 
 # The library uses Rust's regular expressions, whose ``\w`` matches all Unicode letters, and which

@@ -49,7 +49,7 @@ def compile_selector(text: str, compile: Compile) -> Evaluate | None:
     if items := _LIST.match(text):
         paths = [_path(item, compile) for item in items[1].split(",")]
         return _list_builder([path for path in paths if path]) if all(paths) else None
-    return _choice(text, compile) if "?" in text else None
+    return _choice(text, compile) if "?" in text and "??" not in text else None
 
 
 def _path(text: str, compile: Compile) -> Evaluate | None:

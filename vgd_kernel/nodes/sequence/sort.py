@@ -123,7 +123,10 @@ class Sort(Node):
         def receive(msg: Message) -> None:
             items = get(msg)
             if isinstance(items, list):
-                put(msg, self._ordered(items, key))
+                if key is None:  # Node-RED makes a new array only when it sorts by an expression
+                    items[:] = self._ordered(items, None)
+                else:
+                    put(msg, self._ordered(items, key))
                 ctx.send(msg)
             ctx.done(msg)
 

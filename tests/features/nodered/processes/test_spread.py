@@ -28,7 +28,8 @@ return msg
 def tab(id, code=COUNT):
     """Return a tab that counts requests and presses, and echoes on a WebSocket."""
     nodes = [
-        {"id": "in", "type": "http in", "url": f"/{id}/count", "wires": [[f"{id}-count"]]},
+        {"id": "in", "type": "http in", "url": f"/{id}/count", "method": "get",
+         "wires": [[f"{id}-count"]]},
         {"id": "count", "type": "python", "code": code, "wires": [[f"{id}-out"]]},
         {"id": "body", "type": "http in", "url": f"/{id}/body", "method": "post",
          "wires": [[f"{id}-out"]]},
@@ -174,7 +175,8 @@ async def scenario(served, flows):
 @pytest.mark.long("features/community/test_function_engines.py")
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows runs all tabs in one process")
 @pytest.mark.asyncio
-async def test_a_map_outlives_its_process_and_a_function_does_not(tmp_path):
+@pytest.mark.parametrize("allows_runtime", [False, True])
+async def test_a_map_outlives_its_process_and_a_function_does_not(tmp_path, allows_runtime):
     code = """const seen = flow.get('seen') || new Map(), had = typeof flow.get('helper');
       flow.set('seen', seen.set(seen.size, 0));
       flow.set('helper', () => {});
@@ -186,12 +188,13 @@ async def test_a_map_outlives_its_process_and_a_function_does_not(tmp_path):
     ]
     (tmp_path / "flows.json").write_text(json.dumps(flows), "utf-8")
     values = {"network": {"http_port": 0}, "serve": {"processes": 2, "state": "state.sqlite"}}
+    values["flows"] = {"code_network": allows_runtime}  # the runtime belongs to the main process
     settings = read_settings(tmp_path, {}).with_values(values)
     for size in (1, 2):
         runtime = await open_runtime(settings, RuntimeFiles(tmp_path), installed())
         try:
             async with aiohttp.ClientSession(runtime.url) as session:
-                assert await Served(session).processes()
+                assert allows_runtime or await Served(session).processes()
                 async with session.get("/b/count") as answer:
                     assert await answer.text() == f"{size} undefined"
         finally:

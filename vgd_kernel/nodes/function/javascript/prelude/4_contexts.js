@@ -64,6 +64,7 @@ function store(self, scope) {
       throw error;
     }
     let value = reach(place.values, keys);
+    if (typeof value === 'function' && seed === null && isEmpty(place.values)) return undefined;
     if (isObject(value) || typeof value === 'function')
       return reach(top(place, String(keys[0])), keys.slice(1));
     if (value !== undefined || seed === null) return value;
@@ -93,7 +94,7 @@ function store(self, scope) {
     get(...args) {
       const quick = args.length <= 2 && quickPlace(args[0], args[1]),
         value = quick ? top(quick, args[0]) : undefined;
-      if (value !== undefined) return value;
+      if (typeof value === 'function' ? !isEmpty(quick.values) : value !== undefined) return value;
       const done = callback(args);
       const [key, storeName] = args;
       const several = Array.isArray(key);
