@@ -224,6 +224,16 @@ def test_every_path_gives_the_recorded_answers(path, tmp_path, caplog):
     asyncio.run(path(SEEDS, json.loads(RECORDED.read_text("utf-8")), tmp_path, caplog))
 
 
+@pytest.mark.integration
+def test_a_rate_limiter_in_python_clones_instances(tmp_path):
+    answers = {
+        312306: "[ 2, '[object Object]', undefined ]",
+        312520: "[ '0.5', undefined, undefined ]",
+    }
+    log, _ = asyncio.run(play(answers, presses=1, state=tmp_path / "state.sqlite"))
+    assert answers_in(log, answers) == {str(seed): [text] for seed, text in answers.items()}
+
+
 @pytest.mark.long
 @pytest.mark.timeout(1200)
 def test_every_path_agrees_with_node_red_on_new_seeds(tmp_path, caplog):

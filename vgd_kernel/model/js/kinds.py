@@ -90,8 +90,10 @@ class ObjectValue(dict[str, Any]):
         is_whole: Whether ``lent`` is the object itself.
         own_text: The result of an instance's ``toString``, until a property is set here.
         own_json: Likewise its JSON text, if it has a ``toJSON`` method.
+        is_clone: It must not become the original object again.
     """
 
+    is_clone = False
     own_text: str | None = None
     own_json: str | None = None
 
@@ -124,7 +126,7 @@ class ObjectValue(dict[str, Any]):
         """Return a copy that shares what stays in the isolate."""
         result = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
         memo[id(self)] = result
-        result.own_text, result.own_json = self.own_text, self.own_json
+        result.own_text, result.own_json, result.is_clone = self.own_text, self.own_json, True
         result.held = clone_value(self.held, memo)
         result.update((key, clone_value(item, memo)) for key, item in self.items())
         return result

@@ -64,7 +64,7 @@ class Form(IntEnum):
     MAP = 19  # key, value, key, value, and last its properties, if any
     REGEXP = 20  # source, flags
     TYPED = 21  # name of the class, items
-    INSTANCE = 22  # Node.js's number, name of the class, text, JSON, properties
+    INSTANCE = 22  # Node.js's number, class name, text, JSON (back: is a clone), properties
     LENT = 23  # Node.js's number, typeof, text
     HELD = 24  # Python's number, name of the class, properties or nil
     ARRAY = 25  # length, properties; for an array with holes or named keys
@@ -163,7 +163,7 @@ class Codec:
             return (Form.HELD, self._hold(value), None) if value.is_whole else (None, (), value)
         if value.is_whole:
             return Form.LENT, (self._lent[value.lent], "", ""), None
-        return Form.INSTANCE, (self._lent[value.lent], value.name, None, None), value
+        return Form.INSTANCE, (self._lent[value.lent], value.name, None, value.is_clone), value
 
     def _hold(self, value: Any) -> tuple[int, str]:
         number = next(self._numbers)

@@ -268,21 +268,24 @@ class Unpacker extends Reader {
         return this.note(globalThis[this.value()].from(this.items()));
       case LENT:
         return this.note(lent.get(this.items([], 4)[0]));
-      case INSTANCE:
-        return this.instance(lent.get(this.items([], 4)[0]) ?? {});
+      case INSTANCE: {
+        const [number, , , isClone] = this.items([], 4);
+        return this.instance(lent.get(number) ?? {}, isClone);
+      }
       default:
         return this.held(this.value());
     }
   }
 
   /** Return the original object if it is unchanged, which preserves its private fields. */
-  instance(original) {
+  instance(original, isClone) {
     const index = this.seen.length;
     const copy = this.note(Object.create(Object.getPrototypeOf(original)));
     for (const key of Object.getOwnPropertySymbols(original))
       Object.defineProperty(copy, key, Object.getOwnPropertyDescriptor(original, key));
     this.fill(copy, undefined, true);
-    return isDeepStrictEqual({ ...copy }, { ...original }) ? (this.seen[index] = original) : copy;
+    const isSame = !isClone && isDeepStrictEqual({ ...copy }, { ...original });
+    return isSame ? (this.seen[index] = original) : copy;
   }
 
   held(number) {
