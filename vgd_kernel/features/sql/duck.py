@@ -26,7 +26,7 @@ import numpy as np
 import pyarrow
 
 from vgd_kernel.features.sql.functions import ModelFunctions
-from vgd_kernel.features.sql.incoming import SHARED_KEYS, Incoming, as_json, quoted
+from vgd_kernel.features.sql.incoming import NUMERIC, SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
     BulkError,
     Database,
@@ -65,6 +65,7 @@ _COLUMNS = """SELECT if(schema_name = 'main', '', schema_name || '.') || table_n
     data_type FROM duckdb_columns() WHERE NOT internal ORDER BY 1, column_index"""
 _HAS_TABLE = """SELECT 1 FROM information_schema.tables WHERE lower(table_name) = lower(?)
     AND table_schema IN ('main', current_schema())"""
+_CONVERTED = 'Column "{}" is stored as {}, not {}, which may drop fields or change values.'
 _numbers = count()
 Rows = Sequence[Sequence[Any]]
 
@@ -181,6 +182,7 @@ class DuckDriver:
             if self._database.output != "rows":
                 relation = self._connection.sql(text, params=values)
                 declared, table = list(map(str, relation.types)), relation.to_arrow_table()
+                declared = ["TIME OFFSET" if x == "TIME WITH TIME ZONE" else x for x in declared]
                 return Fetched(table.column_names, table, declared=declared)
         cursor = self._connection.execute(text, values)
         columns, declared = ([str(x[at]) for x in cursor.description or ()] for at in (0, 1))
@@ -279,8 +281,16 @@ class DuckDriver:
             data = data.set_column(data.column_names.index(name), name, pyarrow.array(cells))
             self.load(Incoming(SOURCE, {}, data))
         self._connection.execute(f"INSERT INTO {target} ({table.names}) FROM {SOURCE}")
+        warnings = [SHARED_KEYS.format(name) for name in table.uneven if name not in as_text]
+        incoming = self._connection.sql(f"FROM {SOURCE} SELECT {table.names}").types
+        for (name, type), own in zip(types.items(), map(str, incoming), strict=True):
+            harmless = ("JSON", "VARCHAR", own, own.replace('"NULL"', "INTEGER"))
+            is_numbers = NUMERIC.match(type) and type.endswith("[]")  # `losses` checks each value
+            is_nested = table.columns[name] == "JSON" and own != '"NULL"[]'
+            if is_nested and type not in harmless and not is_numbers:
+                warnings.append(_CONVERTED.format(name, type, own))
         self.unload(SOURCE)
-        return [SHARED_KEYS.format(name) for name in table.uneven if name not in as_text]
+        return warnings
 
     def _refuse_rounding(self, table: Incoming, types: dict[str, str]) -> None:
         """Raise if a column, which an earlier table may have created, has too few decimals."""

@@ -108,7 +108,7 @@ _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), 
 _CHAR, _NUMERIC = 1042, 1700  # type OIDs
 _PLAIN_TYPES = {
     16: "BOOLEAN", 20: "BIGINT", 21: "BIGINT", 23: "BIGINT", 25: "TEXT", 700: "DOUBLE",
-    701: "DOUBLE", 1043: "TEXT", 1082: "DATE", 1114: "TIMESTAMP",
+    701: "DOUBLE", 1043: "TEXT", 1082: "DATE", 1114: "TIMESTAMP", 1231: "ARRAY OF DECIMAL",
 }  # fmt: skip
 _INTERVALS, _JSON = (1186, 1187), (114, 199, 3802, 3807)  # with their arrays
 _QUOTED_JSON = re.compile(rb'\s*"\s*(-?\d[\d.eE+-]*\s*"|(true|false|null)\s*"|[\[{]|\\")')

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -23,6 +23,7 @@ _NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
 _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
 _CHANGES = {
     "MONTHS": "has months, which become 30 days each (a year, 360 or 365)",
+    "TIME OFFSET": "has times of day with UTC offsets, which are dropped",
     "JSON STRING": 'has JSON strings such as "1", which lose their quotes and so their type',
     "JSON DECIMAL": "has JSON numbers with more digits than a float",
 }
@@ -111,7 +112,7 @@ class Fetched:
                 self.declared[at : at + 1]
             )
             scale = _QUOTIENT_SCALE if may_be_quotient else math.inf
-            cells = (row[at] for row in self.rows if row[at] is not None)
+            cells = _items(row[at] for row in self.rows)
             decimals = takewhile(lambda cell: type(cell) is Decimal, cells)
             if any(not fits_float(x) and 0 < -x.as_tuple().exponent < scale for x in decimals):
                 yield name
@@ -151,7 +152,7 @@ class Fetched:
                 and any(row[at] and not str(row[at]).endswith(("Z", "+00:00")) for row in rows)
             ]
         for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
-            if database.output == "rows" or shaped[name].dtype.kind == "f":
+            if database.output == "rows" or any(isinstance(x, float) for x in _items(shaped[name])):
                 warnings.append(_ROUNDED.format(name))
         for name, type in zip(columns, self.declared if len(rows) else (), strict=False):
             text = _DIFFERENCES.get((database.dialect, type.upper()))
@@ -178,6 +179,12 @@ def plain(value: Any) -> Any:
     if isinstance(value, Mapping):
         return {str(key): plain(item) for key, item in value.items()}
     return bytes(value) if isinstance(value, (memoryview, bytearray)) else str(value)
+
+
+def _items(cells: Iterable[Any]) -> Iterator[Any]:
+    """Yield the values of cells and of the arrays among them, apart from NULL."""
+    for cell in (cell for cell in cells if cell is not None):
+        yield from _items(cell) if type(cell) is list else [cell]
 
 
 def _clean(total: Any) -> Any:
@@ -342,7 +349,8 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
     kinds, has_nulls = set(map(type, present)), len(present) < len(cells)
     dtype: Any = None
     if not kinds <= _NATIVE_TYPES:
-        cells = list(map(plain, cells))
+        are_decimals = (type(item) is Decimal and item.is_finite() for item in _items(cells))
+        cells = cells if exact_decimals and all(are_decimals) else list(map(plain, cells))
     elif kinds == {Decimal}:
         is_whole = all(cell.as_tuple().exponent == 0 for cell in present)  # as sums of integers are
         if is_whole and (not exact_decimals or -(2**63) <= min(present) <= max(present) < 2**63):

@@ -10,6 +10,7 @@ from sql_nodes import Desk, call
 
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
+from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, to_arrow
 
 LONG = Decimal("12345678901234567.89")
@@ -29,6 +30,8 @@ FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
         ("duckdb", "DOUBLE", LONG, ["15 digits"]),
         ("sqlite", "DECIMAL(20,2)", LONG, ["15 digits"]),
         ("sqlite", "INTEGER", 2**60 + 1, []),
+        ("sqlite", "BIGINT", 1 - 2**63, []),
+        ("sqlite", "BIGINT", 2**63 - 1, []),
         ("sqlite", "TIMESTAMP", FINE, ["is read back without nanoseconds"]),
     ],
 )
@@ -134,3 +137,34 @@ def test_single_precision_rounds_only_doubles(dtype, count):
         Database(engine="duckdb", table="t"),
     )
     assert len([*losses(Arguments(table, table), "", database, {"t": {"x": "FLOAT"}})]) == count
+
+
+@pytest.mark.integration
+def test_nested_values_of_another_type_get_a_warning(stack):
+    live = Desk(stack, engine="duckdb").start("", table="orders")
+    same = {"tags": ["a"], "empty": [], "note": {"a": None}}
+    call(live, payload=[{"items": [{"kg": 1}], **same}])
+    call(live, payload=[{"items": [{"kg": 2}], **same, "tags": []}])
+    assert not [line.text for line in live.logs()]
+    call(live, payload=[{"items": [{"kg": 2.6, "coupon": "X"}], **same}])
+    [line] = live.logs()
+    assert '"items" is stored as STRUCT(kg BIGINT)[], not STRUCT(' in line.text
+
+
+@pytest.mark.integration
+def test_a_time_of_day_that_loses_its_offset_gets_a_warning(stack):
+    live = Desk(stack, engine="duckdb").start("SELECT TIMETZ '10:00:00+02' t", output="dataframe")
+    call(live, payload={})
+    assert any('"t" has times of day with UTC offsets' in line.text for line in live.logs())
+
+
+@pytest.mark.parametrize("output", ["rows", "dataframe"])
+@pytest.mark.parametrize("is_exact", [False, True])
+def test_arrays_of_decimals_keep_their_digits_or_get_a_warning(output, is_exact):
+    rows = [(None, [Decimal("1.5")], LONG), ([[None, LONG]], [], LONG)]
+    database = Database(engine="duckdb", output=output, exact_decimals=is_exact)
+    result = Fetched(["long", "short", "one"], rows).result(database)
+    is_kept = is_exact and output == "dataframe"
+    names = [warning.split('"')[1] for warning in result.warnings]
+    assert names == ["long"] * (not is_kept) + ["one"] * (output == "rows")
+    assert pd.DataFrame(result.rows)["long"][1] == [[None, LONG if is_kept else float(LONG)]]

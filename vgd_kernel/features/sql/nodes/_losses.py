@@ -194,7 +194,7 @@ def _effect(cell: str, type: str, database: Database) -> str:
     is_long = exact not in (number, Decimal(repr(number)))  # so it was no float
     if type.startswith("DOUBLE") and cell.lstrip("-").isdigit() and number != exact:
         return "rounds integers of this size. Store them as BIGINT or TEXT"
-    is_integer = exact == exact.to_integral() and abs(number) < 2**63
+    is_integer = exact == exact.to_integral() and -(2**63) <= exact < 2**63
     if is_long and (type.startswith("DOUBLE") or (database.dialect == "sqlite" and not is_integer)):
         return "rounds numbers to about 15 digits. Store them as TEXT"
     if (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:
