@@ -238,3 +238,38 @@ def test_a_query_keeps_unfilled_strings_and_small_differences():
         result = lowering.collect(query_of(table, [(step, [])]), run)
         for frame in (step.apply(table)[0], result.frame):
             assert frame.iloc[:, -1].tolist() == expected, step
+
+
+DAYS = pd.DataFrame(
+    {
+        "at": pd.to_datetime(["2024-01-31 15:00", "2024-02-01 00:00", None]),
+        "day": pd.Series(pd.to_datetime(["2024-01-31"] * 3)).astype("date32[pyarrow]"),
+        "midnight": pd.to_datetime(["2024-01-31"] * 3),
+        "zero": 0,
+    }
+)
+LAST_DAYS = (
+    "'2024-01-31'", "date('2024-01-31')", "date(2024, 1, 31)", "day", "date('2024-02-01') - 1",
+    "zero + day", "add_months(date(2023, 12, 31), 1)", "coalesce(day, today())", "objects",
+)  # fmt: skip
+
+
+@pytest.mark.parametrize("zone", [None, "Asia/Tokyo"])
+def test_between_includes_the_whole_last_day(zone):
+    table = DAYS.assign(at=DAYS["at"].dt.tz_localize(zone), objects=DAYS["midnight"].dt.date)
+    for bound in (*LAST_DAYS, "midnight", "day + 0.5", "day + duration('1h')"):
+        is_day = bound in LAST_DAYS
+        inside, outside = (
+            add(f"at {test} '2024-01-01' and {bound}").apply(table)[0]["x"].tolist()
+            for test in ("between", "not between")
+        )
+        assert (inside, outside) == ([is_day, False, False], [not is_day, True, False]), bound
+    assert not add("at <= day").apply(table)[0]["x"].any()
+    assert add("today() + 0.5 between today() - 7 and today()").apply(table)[0]["x"].all()
+
+
+@pytest.mark.integration
+def test_queries_include_the_whole_last_day_too():
+    for bound in ("day", "date(2024, 1, 31)", "date('2024-02-01') - 1", "today()"):
+        links = [(add(f"at between '2024-01-01' and {bound}"), [])]
+        assert_as_reference(lowering.collect(query_of(DAYS, links), run), DAYS, links)

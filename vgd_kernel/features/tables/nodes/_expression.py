@@ -47,6 +47,7 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
 }  # fmt: skip
 """Computes the bound of an integer result from the bounds of the operands."""
 
+_KEEP_DAYS = ("today", "+", "-", "add_months", "if", "coalesce", "min", "max", "previous")
 _DECIMAL_SIGNS = ("+", "-", "*", "/")
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "==": "==", "!=": "!="}
 
@@ -84,6 +85,8 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         _warn_of_quoted_names(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
+    elif _is_operator(syntax, "between", "beyond"):
+        value = _range_test(scope, syntax, parts)
     else:
         value = operate(scope, syntax.value, parts, syntax.span)
     if len(value.code) > _MAX_CODE_LENGTH or re.match(r"(\w*\(){150}", value.code):
@@ -118,12 +121,34 @@ def _opposite(claim: Syntax) -> Syntax | None:
         return node("neither", claim, node("null", claim.parts[0]))
     if _is_operator(claim, "between"):
         value, low, high = claim.parts
-        return node("or", node("<", value, low), node(">", value, high))
+        return node("or", node("<", value, low), node("beyond", value, high))
     if not _is_operator(claim, "and", "or", "not") or not any(map(_opposite, claim.parts)):
         return None
     if claim.value == "not":
         return claim.parts[0]
     return node("or" if claim.value == "and" else "and", *(node("not", x) for x in claim.parts))
+
+
+def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
+    """Test whether a value is between bounds or beyond the last, which may be a whole day."""
+    value, *low, high = parts
+    starts = [_compare(scope, ">=", value, each) for each in low]
+    is_date = high.kind == "date" and value.kind in ("date", "text", "unknown")
+    if is_date and high.constant is UNDEFINED and _is_day(scope, syntax.parts[-1]):
+        value, high = scope.alike(value, high)
+        value = Value(f"{scope.series(value).within()}.dt.normalize()", "date")
+    return operate(scope, "and", [*starts, _compare(scope, "<=" if low else ">", value, high)])
+
+
+def _is_day(scope: Scope, syntax: Syntax) -> bool:
+    """Return whether a date or a number is known to be in whole days, whatever the data."""
+    if (value := value_of(scope, syntax)).kind == "number":
+        return bool(operand(scope, value).is_whole)
+    if syntax.form in ("call", "operator") and syntax.value in _KEEP_DAYS:
+        return all(_is_day(scope, part) for part in syntax.parts[syntax.value == "if" :])
+    date = scope.to("date", value) if value.kind == "date" else value
+    is_typed_out = bool(re.fullmatch(r"\d{4}-\d\d-\d\d", str(date.constant)))
+    return date.is_day or is_typed_out or _cell_type(scope, replace(value, kind="text")) == "date"
 
 
 def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None = None) -> Value:
@@ -161,10 +186,6 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
         return operate(scope, "not", [operate(scope, "or", parts)])
     if sign == "null":
         return Value(f"{scope.series(parts[0]).within()}.isna()", "boolean")
-    if sign == "between":
-        value, low, high = parts
-        ends = _compare(scope, ">=", value, low), _compare(scope, "<=", value, high)
-        return operate(scope, "and", ends)
     if sign == "in":
         return _membership(scope, parts[0], parts[1:])
     return _binary(scope, sign, parts, span)
