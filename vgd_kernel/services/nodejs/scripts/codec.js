@@ -284,7 +284,9 @@ class Unpacker extends Reader {
     for (const key of Object.getOwnPropertySymbols(original))
       Object.defineProperty(copy, key, Object.getOwnPropertyDescriptor(original, key));
     this.fill(copy, undefined, true);
-    const isSame = !isClone && isDeepStrictEqual({ ...copy }, { ...original });
+    // Node-RED's clones share built-in objects such as a URL
+    const isCopied = isClone && !original[Symbol.toStringTag];
+    const isSame = !isCopied && isDeepStrictEqual({ ...copy }, { ...original });
     return isSame ? (this.seen[index] = original) : copy;
   }
 
