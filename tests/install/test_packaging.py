@@ -96,7 +96,8 @@ def test_flows_run_in_an_environment_without_jupyter(
         "--until-idle", "--json", cwd=tmp_path,
     )  # fmt: skip
     warnings = [line for line in printed.splitlines() if line.startswith("vgd: warn")]
-    assert any('node "js"' in line and "vgd palette runtime" in line for line in warnings)
+    (engine,) = (line for line in warnings if "vgd palette runtime" in line)
+    assert 'node "function (js)"' in engine
     lines = [json.loads(line) for line in printed.splitlines() if line not in warnings]
     assert [(line["node"], line["msg"]["payload"]) for line in lines] == [("out", 42)]
     missing = call(

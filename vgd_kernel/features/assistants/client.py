@@ -4,10 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from vgd_kernel.features.assistants.settings import PAGE_TIMEOUT_S
 from vgd_kernel.services.base_client import BaseClient, Json
-
-PAGE_TIMEOUT_S = 90.0
-"""How long an open canvas page has to answer; it may have to start a kernel first."""
 
 
 class CanvasCalls(BaseClient):

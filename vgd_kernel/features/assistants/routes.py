@@ -14,7 +14,7 @@ from vgd_server.access import allowed, allowed_socket
 from vgd_server.base import Body, VGDHandler
 from vgd_server.people import may_change, person_of
 
-from vgd_kernel.features.assistants.client import PAGE_TIMEOUT_S
+from vgd_kernel.features.assistants.settings import PAGE_TIMEOUT_S
 from vgd_kernel.model.errors import FlowError
 
 _NO_ANSWER = "The canvas did not respond. Make sure that its page is still open, and try again."

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 from pydantic import BaseModel, ConfigDict, Field
 
+PAGE_TIMEOUT_S = 90.0
+"""How long an open canvas page has to answer; it may have to start a kernel first."""
+
 
 class AssistantSettings(BaseModel):
     """The chat model that the Assistant uses."""
