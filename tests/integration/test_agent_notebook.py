@@ -4,6 +4,7 @@ import shutil
 from pathlib import Path
 
 import pytest
+from guide_runs import add_checks
 from llama import llama_url
 
 from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
@@ -18,8 +19,10 @@ pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.timeout(
 @pytest.mark.long("integration/test_notebooks.py", "integration/test_agent_deployment.py")
 async def test_an_agent_uses_its_tool_asks_and_goes_on_after_a_kill(tmp_path):
     own = {"VGD_STATE_DIR": str(tmp_path / "state"), "JUPYTER_RUNTIME_DIR": str(tmp_path / "ran")}
+    guide = shutil.copytree(NOTEBOOK.parent, tmp_path / "guide")
+    add_checks(guide)
     outcome = await Runner(FLOW_COMMAND, whole_environment() | own).run(
-        Path(shutil.copy(NOTEBOOK, tmp_path)),
+        guide / NOTEBOOK.name,
         {"model_url": llama_url(), "model_name": "smol"},
         run="r",
         folder=tmp_path / "run",
