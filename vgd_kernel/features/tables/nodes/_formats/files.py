@@ -43,7 +43,7 @@ from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
 INTERVAL = pa.binary(12)
-"""What Arrow makes of Parquet's INTERVAL: months, days and milliseconds, in 32 bits each."""
+"""Arrow's type for Parquet's INTERVAL: months, days and milliseconds, in 32 bits each."""
 
 _MARKS: dict[bytes, Format] = {
     b"PK\x03\x04": "excel", b"\xd0\xcf\x11\xe0": "excel", b"PAR1\x15": "parquet",
