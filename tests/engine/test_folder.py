@@ -4,6 +4,7 @@ import asyncio
 import os
 import sqlite3
 import sys
+import time
 from contextlib import closing
 from pathlib import Path
 
@@ -410,6 +411,123 @@ async def test_libraries_read_relative_paths_as_before_a_run(launch, root, monke
     assert table.to_pylist() == [{"v": 1, "year": 2024}]
     parquet.write_table(table, "link/../w.parquet")
     assert Path("part/w.parquet").exists()
+    files = ["part/year=2024/f.parquet"]
+    for source in (files, "part/year=2024"):
+        data = dataset.dataset(source, partitioning=["key"], partition_base_dir="part")
+        assert (data.files, data.to_table()["key"].to_pylist()) == (files, ["year=2024"])
+
+
+MODEL = """
+import dataclasses, enum, threading
+LOCK = threading.Lock()
+class State(enum.Enum):
+    OK = 1
+@dataclasses.dataclass
+class Record:
+    state: State = State.OK
+    def locked(self):
+        return LOCK.locked()
+class Refusal(Exception):
+    pass
+def square(x):
+    return x * x
+"""
+
+
+@pytest.mark.starts("python")
+@pytest.mark.integration
+@pytest.mark.parametrize("run_in", ["process", "dask"])
+async def test_classes_of_the_folder_are_the_same_in_another_process(launch, root, run_in):
+    import distributed
+
+    (root / "a" / "model.py").write_text(MODEL)
+    code = "[msg['payload'] == model.Record(), model.Record()]"
+    with distributed.Client(n_workers=1, dashboard_address=None):
+        flow = await launch("a", python(code, "import model", run_in=run_in))
+        model = flow.run.options.folder.module("model", may_import=True)
+        assert await flow.ask(payload=model.Record()) == [True, model.Record()]
+        await flow.run.stop()
+
+
+async def test_a_reader_without_the_module_gets_a_copy_of_the_class(root):
+    from vgd_kernel.services.heavy.pickling import pack, unpack
+
+    folder = RunFolder(root / "a")
+    thing = folder.module("own_code", may_import=True).Thing()
+    parts = await asyncio.to_thread(folder.wrap(lambda: pack(thing, folder=folder)))
+    assert unpack(parts).place == "a"
+    assert unpack(parts, RunFolder(root / "b[1]")).place == "b"
+
+
+POOL = """
+import concurrent.futures, model
+with concurrent.futures.ProcessPoolExecutor(1) as pool:
+    result = pool.submit(model.square, 4).result()
+"""
+
+
+@pytest.mark.starts("python")
+@per_thread
+@pytest.mark.integration
+@pytest.mark.skipif(sys.version_info >= (3, 14), reason="pools do not fork")
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
+async def test_a_process_pool_calls_a_function_of_the_folder(launch, root):
+    (root / "a" / "model.py").write_text(MODEL)
+    assert await (await launch("a", python("result", POOL, run_in="thread"))).ask() == 16
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "importlib.resources.files('parts').joinpath('t.txt').read_text()",
+        "pkgutil.get_data('parts', 't.txt').decode()",
+        "Path(importlib.util.find_spec('parts').origin).with_name('t.txt').read_text()",
+    ],
+)
+async def test_the_files_of_a_package_are_found_by_its_name(launch, root, code):
+    (root / "a" / "parts").mkdir()
+    (root / "a" / "parts" / "__init__.py").touch()
+    (root / "a" / "parts" / "t.txt").write_text("part")
+    imports = "import importlib.resources, importlib.util, pkgutil\nfrom pathlib import Path"
+    flow = await launch("a", python(code, imports))
+    assert [await flow.ask(), await flow.ask()] == ["part", "part"]
+
+
+@pytest.mark.parametrize("entry", ["'lib'", "str(node.folder / 'lib')"])
+async def test_a_subfolder_that_code_puts_on_sys_path_belongs_to_the_run(
+    launch, root, monkeypatch, entry
+):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    node = python("tools.TEXT", f"import sys\nsys.path.append({entry})\nimport tools")
+    for name, text in (("a", "first"), ("a", "edited"), ("b[1]", "other")):
+        (root / name / "lib").mkdir(exist_ok=True)
+        (root / name / "lib" / "tools.py").write_text(f"TEXT = {text!r}")
+        assert await (await launch(name, node)).ask() == text
+    assert "tools" not in sys.modules
+
+
+async def test_an_edit_reloads_only_the_module_and_its_importers(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    (root / "rates.py").write_text("RATE = 1")
+    (root / "prices.py").write_text("from rates import RATE")
+    node = python("prices.RATE", "import prices")
+    try:
+        import own_code
+
+        assert await (await launch("", node, shares_modules=True)).ask() == 1
+        (root / "rates.py").write_text("RATE = 2")
+        os.utime(root / "rates.py", (time.time() + 1,) * 2)
+        assert await (await launch("", node, shares_modules=True)).ask() == 2
+        assert sys.modules["own_code"] is own_code
+    finally:
+        for name in ("own_code", "rates", "prices"):
+            sys.modules.pop(name, None)
+
+
+@pytest.mark.parametrize("result", ["await future", "future.result()"])
+async def test_code_that_uses_a_canceled_future_fails(launch, result):
+    setup = "import asyncio\nfuture = asyncio.Future()\nfuture.cancel()"
+    assert "CancelledError" in await (await launch("a", python(result, setup))).ask()
 
 
 async def test_an_idle_run_has_nothing_in_sys_modules(launch):

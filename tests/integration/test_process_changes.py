@@ -68,6 +68,15 @@ assert folder.wrap(lambda: Path("t.txt").read_text())() == "!"
 assert changes(before) == [], changes(before)
 """
 
+INTERRUPT = """
+for first in ("pass", "import asyncio; await asyncio.sleep(0)"):
+    flow = vgd.Flow()
+    flow.inject(once=True).python(first + "; raise KeyboardInterrupt")
+    with flow.run() as run:
+        run.wait()
+        assert "KeyboardInterrupt" in run.logs()[-1].text
+"""
+
 LIBRARIES = """
 import distributed, pandas, sqlalchemy, sqlite_vec
 with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
@@ -99,8 +108,22 @@ def root(tmp_path):
 
 @pytest.mark.parametrize(
     "code",
-    [ONE_RUN, OVERLAPPING_RUNS, WITHOUT_THREAD_DIRECTORIES + ONE_RUN, WITHOUT_A_RUN, LIBRARIES],
-    ids=["one run", "overlapping runs", "as on macOS", "preview", "Dask, SQLite and a schema"],
+    [
+        ONE_RUN,
+        OVERLAPPING_RUNS,
+        WITHOUT_THREAD_DIRECTORIES + ONE_RUN,
+        WITHOUT_A_RUN,
+        INTERRUPT + ONE_RUN,
+        LIBRARIES,
+    ],
+    ids=[
+        "one run",
+        "overlapping runs",
+        "as on macOS",
+        "preview",
+        "an interrupt in a node",
+        "Dask, SQLite and a schema",
+    ],
 )
 def test_a_fresh_interpreter_is_unchanged(root, code):
     command = (sys.executable, "-P", "-c", SETUP + code)

@@ -29,6 +29,7 @@ import sys
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
+from types import ModuleType
 from typing import Any, Self, TypeVar, cast
 
 from vgd_kernel.engine.folder_modules import Aliases, FolderModules, RunFinder, refresh_shared
@@ -369,6 +370,15 @@ class RunFolder:
             self.prepare_code()
         return {"__builtins__": self.modules.builtins}
 
+    def module(self, name: str, *, may_import: bool) -> ModuleType | None:
+        module = self.modules.get(name) if self.modules else None
+        if module is None and may_import and self.python_names():
+            assert self.modules is not None
+            if self.modules.has(name):
+                with self.entered():
+                    return self.modules.load(name)
+        return module
+
     def check_age(self, file: Path, modified_s: float) -> Problem | None:
         """Log and return a warning if a module is newer than the deployment of the flow."""
         if not 0 < self.deployed_s < modified_s:
@@ -432,6 +442,12 @@ class RunFolder:
                     loaded.append(load_portable(work, *place))
             return loaded[0](value)
 
+        def folder() -> RunFolder:
+            from vgd_kernel.engine.folder import _folder_of_run
+
+            return _folder_of_run(*place)
+
+        vars(perform)["folder"] = folder
         packed: bytes = cloudpickle.dumps(perform)
         return packed
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 import builtins
 import importlib
 import os
+import re
 import sys
 import threading
 import time
@@ -24,7 +25,8 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from vgd_kernel.model.runtime.folders import current
+from vgd_kernel.model.runtime.folders import NO_FOLDER, current
+from vgd_kernel.system import thread_directory
 
 _LOADERS = (
     (machinery.ExtensionFileLoader, machinery.EXTENSION_SUFFIXES),
@@ -36,6 +38,9 @@ _alias_users: dict[str, set[Aliases]] = {}
 _process_modules: dict[str, ModuleType] = {}
 """The process's own modules whose place in `sys.modules` an alias has taken."""
 
+_added_paths: set[str] = set()
+"""The entries that the code of runs has added to `sys.path`, such as a flow's ``lib`` folder."""
+
 _refreshed_s: dict[Path, float] = {}
 
 
@@ -43,6 +48,7 @@ class Aliases:
     """Puts aliases for a run's modules into `sys.modules` while any thread is inside."""
 
     def __init__(self) -> None:
+        self.modules: FolderModules | None = None
         self._names: set[str] = set()
         self._depth = 0
 
@@ -102,6 +108,9 @@ class FolderModules:
         """
         self._on_import = on_import
         self._folders, self.aliases = folders, aliases
+        aliases.modules = self
+        self._sys_path, self._first_sys_path = sys.path.copy(), frozenset(sys.path)
+        self._subfolders = self._added_subfolders()
         self._warn = warn
         self._lock = threading.RLock()
         self._homes: dict[str, Path | None] = {}
@@ -117,12 +126,34 @@ class FolderModules:
     def loaded(self) -> list[str]:
         return sorted(self._modules)
 
+    def get(self, name: str) -> ModuleType | None:
+        return self._modules.get(name)
+
+    def is_in(self, directory: str) -> bool:
+        return directory == str(self._folders[0])
+
+    def _added_subfolders(self) -> list[Path]:
+        """Return the subfolders that a run has put on `sys.path`, except installed packages."""
+        subfolders = []
+        for entry in self._sys_path:
+            if entry in self._first_sys_path and entry not in _added_paths:
+                continue
+            path = Path(os.path.normpath(self._folders[0] / str(entry)))
+            if self._folders[0] in path.parents and "site-packages" not in path.parts:
+                _added_paths.add(entry)
+                subfolders.append(path)
+        return subfolders
+
     def has(self, name: str) -> bool:
         """Return whether a module, or its top-level package, comes from the flow's folder."""
+        if sys.path != self._sys_path:
+            self._sys_path = sys.path.copy()
+            self._subfolders = self._added_subfolders()
+            self._homes = {name: home for name, home in self._homes.copy().items() if home}
         top = name.partition(".")[0]
-        if top not in self._homes:
-            self._homes[top] = self._home_of(top)
-        return self._homes[top] is not None
+        if top not in (homes := self._homes):
+            homes[top] = self._homes[top] = self._home_of(top)
+        return homes[top] is not None
 
     def _home_of(self, name: str) -> Path | None:
         if name in sys.stdlib_module_names or name == "vgd_kernel" or not name.isidentifier():
@@ -130,7 +161,8 @@ class FolderModules:
         own = self._folders[0]
         self._stamp((own / f"{name}.py", own / name / "__init__.py"))  # it may be added later
         suffixes = ("", *machinery.all_suffixes())
-        homes = (h for h in self._folders if any(_stamp_of(h / (name + s)) for s in suffixes))
+        places = (own, *self._subfolders, *self._folders[1:])
+        homes = (h for h in places if any(_stamp_of(h / (name + s)) for s in suffixes))
         specs = [(home, spec) for home in homes if (spec := _find(name, [str(home)]))]
         if not specs:
             return None
@@ -145,7 +177,7 @@ class FolderModules:
             return None
         if not own.is_dir():
             return own  # the import fails, instead of taking another flow's module
-        if home != own:
+        if home in self._folders[1:]:
             self._warn(
                 f"The module {name} is not in the flow's folder {own}, so it is imported from "
                 f"{home}. Move it next to the flow."
@@ -153,7 +185,8 @@ class FolderModules:
         return home
 
     def _is_installed(self, name: str) -> bool:
-        others = [entry for entry in sys.path if entry and Path(entry) not in self._folders]
+        entries = (entry for entry in sys.path if entry and entry not in _added_paths)
+        others = [entry for entry in entries if Path(entry) not in self._folders]
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
             finder.find_spec(name, None) for finder in finders if hasattr(finder, "find_spec")
@@ -195,7 +228,7 @@ class FolderModules:
             package = self.load(parent) if parent else None
             if name in self._modules:
                 return self._modules[name]
-            search = getattr(package, "__path__", ()) if package else [str(self._homes[name])]
+            search = getattr(package, "__path__", ()) if package else self.top_level(name)
             self._stamp(Path(folder, f"{child}.py") for folder in search)
             spec = _find(name, search)
             if spec is None:
@@ -204,6 +237,10 @@ class FolderModules:
             if package is not None:
                 setattr(package, child, module)
             return module
+
+    def top_level(self, name: str) -> list[str]:
+        """Return the search path of a top-level module for which `has` is true."""
+        return [str(self._homes[name])]
 
     def _execute(self, spec: machinery.ModuleSpec) -> ModuleType:
         self._loading.add(spec.name)
@@ -262,6 +299,10 @@ class FolderModules:
 def _modules_with(name: str) -> FolderModules | None:
     """Return the modules of the current run if they include a name."""
     modules: FolderModules | None = getattr(current.folder, "modules", None)
+    if current.folder is NO_FOLDER and threading.current_thread() is not threading.main_thread():
+        # a thread that a node started, as process pools do for pickling, has the run's directory
+        runs = (aliases.modules for aliases in tuple(_alias_users.get(name, ())))
+        modules = next((m for m in runs if m and m.is_in(thread_directory.directory())), None)
     return modules if modules is not None and modules.has(name) else None
 
 
@@ -270,7 +311,9 @@ class _Alias(ModuleType):
 
     def __getattribute__(self, attribute: str) -> Any:
         name: str = super().__getattribute__("__name__")
-        if attribute != "__spec__" and (modules := _modules_with(name)):
+        if modules := _modules_with(name):
+            if attribute == "__spec__":  # the import system reads it, also of a module that failed
+                return getattr(modules.get(name), attribute, None)
             return getattr(modules.load(name), attribute)
         own = _process_module(name, may_import=attribute == "__all__" or attribute[:2] != "__")
         if own and f"{name}.{attribute}" in _alias_users and not hasattr(own, attribute):
@@ -328,16 +371,16 @@ class RunFinder:
         cls, name: str, path: Sequence[str] | None, target: ModuleType | None = None, /
     ) -> machinery.ModuleSpec | None:
         modules = _modules_with(name)
-        if modules is None or (path is not None and _find(name, path) is None):
+        if modules is None:
             return None
-        return machinery.ModuleSpec(name, cls)  # type: ignore[arg-type]  # its own loader
+        spec = _find(name, modules.top_level(name) if path is None else path)
+        if spec:
+            spec.loader = _RunLoader(name, spec.origin or "")
+        return spec
 
-    @staticmethod
-    def create_module(spec: machinery.ModuleSpec) -> None:
-        return None
 
-    @staticmethod
-    def exec_module(module: ModuleType) -> None:
+class _RunLoader(machinery.SourceFileLoader):
+    def exec_module(self, module: ModuleType) -> None:
         name = module.__name__
         modules = _modules_with(name)
         assert modules is not None, "only the modules of the current run are found"
@@ -373,7 +416,7 @@ def _imported_from(folder: Path) -> dict[str, Path]:
 
 
 def refresh_shared(folder: Path) -> None:
-    """Forget the modules of a folder on `sys.path` if one of them changed since the last run."""
+    """Forget the modules of a folder on `sys.path` that changed since the last run."""
     since_s, _refreshed_s[folder] = _refreshed_s.get(folder), time.time()
     if since_s is None:
         return
@@ -382,6 +425,20 @@ def refresh_shared(folder: Path) -> None:
     for file in edited:
         for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
             cached.unlink(missing_ok=True)
-    for name in files if edited else ():
-        del sys.modules[name]
+    if edited:
+        for name in _with_importers(files, edited):
+            del sys.modules[name]
     importlib.invalidate_caches()
+
+
+def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:
+    """Return the edited modules, the rest of their packages, and all that may import those."""
+    words: dict[str, set[str]] = {}
+    for name, file in files.items():
+        text = file.read_text("utf-8", "replace") if file.is_file() else ""
+        words.setdefault(name.partition(".")[0], set()).update(re.findall(r"\w+", text))
+    stale = {name.partition(".")[0] for name, file in files.items() if file in edited}
+    stale |= {"import_module", "__import__"}
+    while importers := {top for top in words.keys() - stale if words[top] & stale}:
+        stale |= importers
+    return [name for name in files if name.partition(".")[0] in stale]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent import futures
@@ -13,6 +14,8 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import thread_directory
 
 ResultT = TypeVar("ResultT")
+
+logger = logging.getLogger(__name__)
 
 CALL_TIMEOUT_S = 60.0
 """The timeout for the engine's thread. A blocking node is interrupted sooner (30 s)."""
@@ -27,10 +30,15 @@ class EngineLoop:
 
     def __init__(self) -> None:
         self.loop = asyncio.new_event_loop()
-        self._thread = threading.Thread(
-            target=self.loop.run_forever, name="vgd-engine", daemon=True
-        )
+        self._thread = threading.Thread(target=self._run, name="vgd-engine", daemon=True)
         self._thread.start()
+
+    def _run(self) -> None:
+        while True:
+            try:
+                return self.loop.run_forever()
+            except (KeyboardInterrupt, SystemExit):  # asyncio lets these end the loop
+                logger.exception("A task or callback tried to stop the thread of all flows")
 
     def wait(
         self, work: Coroutine[Any, Any, ResultT], *, timeout_s: float | None = CALL_TIMEOUT_S

@@ -20,6 +20,7 @@ from contextlib import AbstractContextManager, ExitStack, closing, contextmanage
 from contextvars import ContextVar, copy_context
 from functools import cache, partial, update_wrapper, wraps
 from importlib.util import find_spec
+from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
@@ -27,7 +28,11 @@ if TYPE_CHECKING:
     import apsw
 
 
-_ARROW_RESOLVER = "_resolve_filesystem_and_path"
+_ARROW_RESOLVERS = (
+    ("pyarrow.fs", "_resolve_filesystem_and_path"),
+    ("pyarrow.parquet.core", "_resolve_filesystem_and_path"),
+    ("pyarrow.dataset", "_ensure_multiple_sources"),
+)
 _POLARS_RESOLVER = "normalize_filepath"
 _SLEEP_SLICE_S = 0.1
 _IRI_GRAMMAR = "rfc3987_syntax"
@@ -122,8 +127,9 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
 def make_library_paths_absolute() -> None:
     """Let pyarrow and polars, if loaded, resolve a relative path in the thread that passes it.
 
-    Condition: a thread has its own working directory. Reason: they open files in their own
-    threads, which keep the directory that they started in. So this is never undone.
+    Condition: `_directories_may_differ`. Reason: they open files in their own threads, which keep
+    the directory that they started in, also after the last run. So the wrappers stay, and pass
+    paths on unchanged while the condition does not hold.
     """
     normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
     if normalize is not None and not isinstance(normalize, partial):
@@ -131,10 +137,23 @@ def make_library_paths_absolute() -> None:
         for name, module in tuple(sys.modules.items()):
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
                 setattr(module, _POLARS_RESOLVER, anchoring)
-    for name in ("pyarrow.fs", "pyarrow.parquet.core"):
-        resolve = getattr(arrow := sys.modules.get(name), _ARROW_RESOLVER, None)
+    for name, function in _ARROW_RESOLVERS:
+        resolve = getattr(arrow := sys.modules.get(name), function, None)
         if resolve is not None and not isinstance(resolve, partial):
-            setattr(arrow, _ARROW_RESOLVER, partial(_absolute_in_arrow, resolve))
+            setattr(arrow, function, partial(_absolute_in_arrow, resolve))
+
+
+def _directories_may_differ() -> bool:
+    """Return whether a run is active, or a library's thread is in another working directory."""
+    if runs.users:
+        return True
+    python_threads = {str(thread.native_id) for thread in threading.enumerate()}
+    with suppress(OSError):
+        for thread in Path("/proc/self/task").iterdir():
+            with suppress(OSError):  # it has ended
+                if thread.name not in python_threads and not (thread / "cwd").samefile(os.curdir):
+                    return True
+    return False
 
 
 def _absolute_in_polars(normalize: Callable[..., str], /, *arguments: Any, **named: Any) -> str:
@@ -143,13 +162,21 @@ def _absolute_in_polars(normalize: Callable[..., str], /, *arguments: Any, **nam
 
 def _absolute_in_arrow(resolve: Callable[..., Any], /, *arguments: Any, **named: Any) -> Any:
     system, path = resolve(*arguments, **named)
-    is_local = getattr(system, "type_name", "") == "local" and isinstance(path, str)
-    return system, _anchored(path) if is_local else path
+    paths = path if isinstance(path, list) else [path]
+    if getattr(system, "type_name", "") != "local" or not all(isinstance(p, str) for p in paths):
+        return system, path
+    is_relative = [not each.startswith("/") for each in paths]
+    if not any(is_relative) or not _directories_may_differ():
+        return system, path
+    if not all(is_relative):
+        return system, list(map(_anchored, paths))
+    # the paths stay as typed, since file names and partitions are read from them
+    return sys.modules["pyarrow.fs"].SubTreeFileSystem(str(Path.cwd()), system), path
 
 
 def _anchored(path: str) -> str:
     """Return a path that means in every thread what it means in this one, also through links."""
-    if re.match(r"(\w+:)?/", path):  # absolute, or a URL
+    if re.match(r"(\w+:)?/", path) or not _directories_may_differ():  # absolute, or a URL
         return path
     folder = os.getcwd()  # noqa: PTH109
     if re.search(r"[=*?[]", folder):  # it would be read as a partition or a pattern

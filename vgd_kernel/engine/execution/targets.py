@@ -18,6 +18,7 @@ from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
 from vgd_kernel.engine.execution.world import World
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.timers import QueuedCall
+from vgd_kernel.engine.scheduling.watchdog import is_node_error
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.runtime.pipeline import Pipeline
@@ -99,7 +100,9 @@ def asynchronous(
         handling.set((node, msg))
         try:
             await receive(msg)
-        except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+        except BaseException as error:
+            if not is_node_error(error):
+                raise
             reports.error(node, error, msg)
         else:
             if done is not None:

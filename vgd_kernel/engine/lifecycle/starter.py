@@ -33,7 +33,7 @@ from vgd_kernel.engine.scheduling.sampling import Samples
 from vgd_kernel.engine.scheduling.scheduler import CHUNK, Scheduler
 from vgd_kernel.engine.scheduling.streams import MessageStream
 from vgd_kernel.engine.scheduling.timers import run_timer
-from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
+from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_error
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
@@ -214,7 +214,9 @@ class Starter:
             self._world.reports.readiness.observe_start(node, has_handler=node.target is not ignore)
         except NodeConfigError as error:
             self._leave_out(node, error.problems)
-        except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
+        except BaseException as error:
+            if not is_node_error(error):
+                raise
             self._leave_out(node, (_not_started(node, error),))
 
     def connect(self, node: RunningNode) -> None:

@@ -32,7 +32,7 @@ from typing import Any, Protocol
 from vgd_kernel.engine.scheduling.ports import Inbox, Port, Target
 from vgd_kernel.engine.scheduling.sampling import Sampler
 from vgd_kernel.engine.scheduling.streams import MessageStream
-from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
+from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_error
 from vgd_kernel.model.message import clone
 
 SLICE_S = 0.005
@@ -387,7 +387,9 @@ class Scheduler:
                     for target, item in batch:
                         target(item)
                     break
-                except (Exception, SystemExit, Interrupted) as error:  # noqa: BLE001 - of a node
+                except BaseException as error:
+                    if not (isinstance(error, Interrupted) or is_node_error(error)):
+                        raise
                     self._watch.end()
                     position = len(queue) - length_hint(entries)
                     self._fail(queue[position - 2], queue[position - 1], error)

@@ -21,6 +21,7 @@ signal handler is such a point. So a process whose main thread runs flows gets a
 the network.
 """
 
+import asyncio
 import ctypes
 import operator
 import threading
@@ -60,6 +61,16 @@ TURN_S = 0.1
 
 class Interrupted(BaseException):
     """Raised in a handler that took too long; ``except Exception`` does not catch it."""
+
+
+def is_node_error(error: BaseException) -> bool:
+    """Return whether a node's code failed, as opposed to being canceled or stopped by Ctrl+C."""
+    if isinstance(error, asyncio.CancelledError):  # it may have awaited something canceled
+        task = asyncio.current_task()
+        return task is None or not task.cancelling()
+    if isinstance(error, KeyboardInterrupt):
+        return threading.current_thread() is not threading.main_thread()
+    return not isinstance(error, GeneratorExit | Interrupted)
 
 
 class Watch:

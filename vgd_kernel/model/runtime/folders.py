@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterable
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
 from pathlib import Path
+from types import ModuleType
 from typing import Any, Literal, Protocol, TypeVar
 
 from vgd_kernel.model.errors import PlatformError
@@ -75,7 +76,13 @@ class FlowFolder(Protocol):
         """Return a function or coroutine function that runs `entered`."""
 
     def portable(self, work: bytes, *, is_remote: bool) -> bytes:
-        """Return a pickled function that runs in this folder in another process."""
+        """Return a pickled function that runs in this folder in another process.
+
+        Its attribute ``folder`` is a function that returns the folder in that process.
+        """
+
+    def module(self, name: str, *, may_import: bool) -> ModuleType | None:
+        """Return the run's own module of a name, which is not the one in `sys.modules`."""
 
     def python_names(self) -> dict[str, Any]:
         """Return the globals with which Python code imports the modules in this folder."""
@@ -103,6 +110,9 @@ class _WorkingDirectory:
 
     def portable(self, work: bytes, *, is_remote: bool) -> bytes:
         return work
+
+    def module(self, name: str, *, may_import: bool) -> ModuleType | None:
+        return None
 
     def python_names(self) -> dict[str, Any]:
         return {}

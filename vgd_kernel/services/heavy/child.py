@@ -6,15 +6,15 @@ its parent, even while busy.
 
 import contextlib
 import os
-import pickle
 import signal
 import sys
 import threading
 from queue import SimpleQueue
 from typing import IO, Any
 
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy.pickling import Parts, pack, read_parts, unpack, write_parts
-from vgd_kernel.services.heavy.work import load_work, perform
+from vgd_kernel.services.heavy.work import folder_of_work, load_work, perform
 from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
 
@@ -25,7 +25,10 @@ def main() -> None:
     with open(os.devnull, "rb") as nothing:  # noqa: PTH123 - a device
         os.dup2(nothing.fileno(), 0)
     os.dup2(2, 1)
-    sys.path[:] = unpack(read_parts(requests))
+    try:
+        sys.path[:] = unpack(read_parts(requests))
+    except EOFError:  # the parent is gone
+        return
     waiting: SimpleQueue[Parts] = SimpleQueue()
     threading.Thread(target=_listen, args=(requests, waiting), daemon=True).start()
     while True:
@@ -41,17 +44,19 @@ def _listen(requests: IO[bytes], waiting: SimpleQueue[Parts]) -> None:
 
 def _answer(request: Parts) -> Parts:
     """Return whether the work succeeded, with its result or its error."""
+    folder = NO_FOLDER
     try:
-        work, value = unpack(request)
-        return pack((True, perform(load_work(work), value)))
+        work = load_work(bytes(request[0]))
+        folder = folder_of_work(work)
+        return pack((True, perform(work, unpack(request[1:], folder))), folder=folder)
     except Exception as error:  # noqa: BLE001 - it is raised in the process that asked
-        return pack((False, _portable(error)))
+        return pack((False, _portable(error, folder)), folder=folder)
 
 
-def _portable(error: Exception) -> Any:
+def _portable(error: Exception, folder: FlowFolder) -> Any:
     """Return an error that can be unpickled; many lose their arguments on the way."""
     try:
-        pickle.loads(pickle.dumps(error))  # noqa: S301 - it was ours a moment ago
+        unpack(pack(error, folder=folder), folder)
     except Exception:  # noqa: BLE001 - whatever its class does
         return RuntimeError(f"{type(error).__name__}: {error}")
     return error

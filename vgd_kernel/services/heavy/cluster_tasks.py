@@ -23,6 +23,7 @@ from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy import gateway
 from vgd_kernel.system import patches
 
@@ -128,6 +129,7 @@ class ClusterTasks:
         labels: Mapping[str, str] | None = None,
         workers: Sequence[str] = (),
         hear: Callable[[Any], None] | None = None,
+        folder: FlowFolder = NO_FOLDER,
     ) -> Any:
         """Run a pickled function as a task. Canceling the call cancels the task.
 
@@ -139,6 +141,7 @@ class ClusterTasks:
             labels: Labels that the worker must have.
             workers: Names of the allowed workers, instead of ``labels``.
             hear: Called on this loop with each event that the task logs under its key.
+            folder: Has the modules for the classes in the value and the result.
 
         Raises:
             PlatformError: There is no cluster or matching worker, or the task was lost.
@@ -157,7 +160,7 @@ class ClusterTasks:
         where: dict[str, Any] = {"key": key, "resources": dict(resources)}
         if workers:
             where["workers"], labels = list(workers), None
-        task = _task(client, work, value, where, here(on_warning), dict(labels or {}))
+        task = _task(client, work, value, where, here(on_warning), dict(labels or {}), folder)
         if hear is not None:
             task = _with_events(client, key, here(hear), task)
         return await asyncio.wrap_future(
@@ -242,6 +245,7 @@ async def _task(
     where: dict[str, Any],
     on_warning: Callable[[str], None],
     labels: Mapping[str, str],
+    folder: FlowFolder,
 ) -> Any:
     """Run a task from the loop of its client."""
     from vgd_kernel.services.heavy.pickling import NoArrowError, Packed, pack_message
@@ -252,12 +256,13 @@ async def _task(
         where["workers"] = workers
     if client not in _WITHOUT_ARROW:
         try:
-            return await _submitted(client, work, Packed(*pack_message(value)), where, on_warning)
+            packed = Packed(*pack_message(value, folder=folder))
+            return (await _submitted(client, work, packed, where, on_warning)).open(folder)
         except NoArrowError:
             _WITHOUT_ARROW.add(client)
             where["key"] += "-again"
-    packed = Packed(*pack_message(value, arrow=False))
-    return await _submitted(client, work, packed, where, on_warning)
+    packed = Packed(*pack_message(value, arrow=False, folder=folder))
+    return (await _submitted(client, work, packed, where, on_warning)).open(folder)
 
 
 async def _submitted(
@@ -266,8 +271,8 @@ async def _submitted(
     value: Packed,
     where: Mapping[str, Any],
     on_warning: Callable[[str], None],
-) -> Any:
-    """Submit a task and return its unpacked result."""
+) -> Packed:
+    """Submit a task and return its result."""
     from distributed.sizeof import sizeof
 
     from vgd_kernel.services.heavy.task import perform_task
@@ -281,7 +286,7 @@ async def _submitted(
     looking = asyncio.ensure_future(_look_for_worker(client, where["resources"], on_warning))
     try:
         result: Packed = await client.gather(future, direct=direct)
-        return result.open()
+        return result
     except (CancelledError, asyncio.CancelledError) as error:
         task = asyncio.current_task()
         if task is not None and task.cancelling():

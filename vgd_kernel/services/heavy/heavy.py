@@ -61,7 +61,7 @@ class Heavy:
                 call = partial(self._pool.in_thread, folder.wrap(work))
             case "process":
                 packed = folder.portable(_packed(work), is_remote=False)
-                call = _away(partial(self._pool.in_process, packed))
+                call = _away(partial(self._pool.in_process, packed, folder=folder))
             case "dask":
                 task = (
                     folder.portable(_packed(work), is_remote=True),
@@ -69,7 +69,7 @@ class Heavy:
                     ctx.node_type,
                     partial(ctx.log, level="warn"),
                 )
-                call = _away(partial(self._tasks.perform, *task))
+                call = _away(partial(self._tasks.perform, *task, folder=folder))
             case "loop":
                 raise ValueError("work on the loop needs no service")
         place.open()

@@ -6,12 +6,15 @@ because pandas then uses a string type that the other side cannot read.
 
 from __future__ import annotations
 
+import contextlib
 import io
 import pickle
 import struct
 import sys
 from collections.abc import Callable, Sequence
+from contextvars import ContextVar
 from functools import cache
+from operator import attrgetter
 from types import CodeType, FunctionType, ModuleType
 from typing import IO, Any, SupportsIndex
 
@@ -19,6 +22,7 @@ import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel._moved_modules import former_paths, moved, renamed
 from vgd_kernel.model.errors import MessageError
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder, current
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together, take_apart
 
@@ -28,29 +32,32 @@ Parts = Sequence[Any]
 _NAMED: tuple[type[Any], ...] = (type, FunctionType, type(cache(len)))
 """The types of the values that are pickled as a module and a name."""
 
+_reader: ContextVar[FlowFolder] = ContextVar("reader", default=NO_FOLDER)
 
-def pack(value: Any, *, arrow: bool | None = None) -> Parts:
+
+def pack(value: Any, *, arrow: bool | None = None, folder: FlowFolder = NO_FOLDER) -> Parts:
     """Pickle a value into parts, embedding classes and functions that cannot be imported.
 
     ``arrow`` says whether the reader has pyarrow; None assumes the same as this process.
+    Classes of the modules in ``folder`` become those of the reader's folder, if it has them.
 
     Raises:
         Exception: The value cannot be pickled.
     """
     buffers: list[pickle.PickleBuffer] = []
     file = io.BytesIO()
-    _Pickler(file, buffers, knows_arrow() if arrow is None else arrow).dump(value)
+    _Pickler(file, buffers, knows_arrow() if arrow is None else arrow, folder).dump(value)
     return [memoryview(file.getvalue()), *[buffer.raw() for buffer in buffers]]
 
 
-def pack_message(value: Any, *, arrow: bool | None = None) -> Parts:
+def pack_message(value: Any, *, arrow: bool | None = None, folder: FlowFolder = NO_FOLDER) -> Parts:
     """Do as `pack`, for what nodes hand to another process.
 
     Raises:
         MessageError: Something in it cannot be pickled.
     """
     try:
-        return pack(value, arrow=arrow)
+        return pack(value, arrow=arrow, folder=folder)
     except Exception as error:  # noqa: BLE001 - whatever a value raises that cannot
         raise MessageError(
             f"The message cannot be pickled for another process: {error}. Delete or convert that "
@@ -58,18 +65,62 @@ def pack_message(value: Any, *, arrow: bool | None = None) -> Parts:
         ) from None
 
 
-def unpack(parts: Parts) -> Any:
+def unpack(parts: Parts, folder: FlowFolder = NO_FOLDER) -> Any:
     """Return the value of parts.
 
     Raises:
         Exception: A class of it cannot be imported here.
     """
-    return pickle.loads(parts[0], buffers=parts[1:])  # noqa: S301 - both ends are ours
+    token = _reader.set(folder)
+    try:
+        return pickle.loads(parts[0], buffers=parts[1:])  # noqa: S301 - both ends are ours
+    finally:
+        _reader.reset(token)
+
+
+def find_in_folder(module: str, name: str) -> Any:
+    """Return a class or function from the folder that `unpack` got; None if it lacks it."""
+    with contextlib.suppress(Exception):  # its imports may be missing on this machine
+        return attrgetter(name)(_reader.get().module(module, may_import=True))
+    return None
+
+
+def _by_value(value: Any) -> bytes:
+    """Return a class or function for a reader without its module; empty if it cannot be pickled."""
+    # in a folder without modules, cloudpickle cannot find it by name
+    outer, current.folder = current.folder, type(NO_FOLDER)()
+    try:
+        return bytes(cloudpickle.dumps(value))
+    except Exception:  # noqa: BLE001 - such as for a method that uses a lock
+        return b""
+    finally:
+        current.folder = outer
+
+
+def _loader() -> Callable[[str, str, bytes], Any]:
+    """Return a function that is pickled by value, because earlier releases do not have it."""
+
+    def load(module: str, name: str, copy: bytes) -> Any:
+        import pickle
+        import sys
+
+        pickling = sys.modules.get("vgd_kernel.services.heavy.pickling")
+        find = getattr(pickling, "find_in_folder", None)
+        if find and (own := find(module, name)) is not None:
+            return own
+        if not copy:
+            raise ImportError(f"Cannot import {name} from {module}. Copy that module here.")
+        return pickle.loads(copy)  # noqa: S301 - both ends are ours
+
+    return load
 
 
 class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
-    def __init__(self, file: Any, buffers: list[pickle.PickleBuffer], arrow: bool) -> None:
+    def __init__(
+        self, file: Any, buffers: list[pickle.PickleBuffer], arrow: bool, folder: FlowFolder
+    ) -> None:
         super().__init__(file, protocol=5, buffer_callback=buffers.append)
+        self._folder = folder
         # without it nothing here is a table, nor while another thread is still importing it
         pandas: Any = sys.modules.get("pandas")
         has_pandas = hasattr(pandas, "DataFrame") and hasattr(pandas, "Series")
@@ -80,8 +131,16 @@ class _Pickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
             self._reducers = {pandas.DataFrame: _as_arrow}
 
     def reducer_override(self, value: Any) -> Any:
+        if isinstance(value, _NAMED) and self._is_in_folder(value):
+            return _loader(), (value.__module__, value.__qualname__, _by_value(value))
         reduce = self._reducers.get(type(value))
         return super().reducer_override(value) if reduce is None else reduce(value)
+
+    def _is_in_folder(self, value: Any) -> bool:
+        module = self._folder.module(value.__module__, may_import=False)
+        with contextlib.suppress(AttributeError):
+            return module is not None and attrgetter(value.__qualname__)(module) is value
+        return False
 
 
 def _as_columns(table: Any) -> Any:
@@ -176,7 +235,7 @@ class Packed:
     def __init__(self, *parts: Any) -> None:
         self._parts = parts
 
-    def open(self) -> Any:
+    def open(self, folder: FlowFolder = NO_FOLDER) -> Any:
         """Return the value.
 
         Raises:
@@ -184,7 +243,7 @@ class Packed:
             Exception: See `unpack`.
         """
         try:
-            return unpack(self._parts)
+            return unpack(self._parts, folder)
         except ModuleNotFoundError as error:
             if (error.name or "").partition(".")[0] == "pyarrow":
                 raise NoArrowError from None

@@ -14,6 +14,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy.work import Work, perform
 from vgd_kernel.services.interrupts import interruptible
 from vgd_kernel.system import patches
@@ -89,7 +90,7 @@ class Pool:
             with self._lock:
                 self._busy_threads.discard(threading.get_ident())
 
-    async def in_process(self, work: bytes, value: Any) -> Any:
+    async def in_process(self, work: bytes, value: Any, folder: FlowFolder = NO_FOLDER) -> Any:
         """Run a pickled function in a process. Canceling kills the process.
 
         Raises:
@@ -97,7 +98,7 @@ class Pool:
         """
         held: list[WorkProcess] = []
         try:
-            return await self._submit(self._call, work, value, held)
+            return await self._submit(self._call, work, value, folder, held)
         except asyncio.CancelledError:
             with self._lock:
                 for process in () if self._is_interrupted else held:
@@ -111,7 +112,7 @@ class Pool:
         future.add_done_callback(self._futures.discard)
         return asyncio.wrap_future(future)
 
-    def _call(self, work: bytes, value: Any, held: list[WorkProcess]) -> Any:
+    def _call(self, work: bytes, value: Any, folder: FlowFolder, held: list[WorkProcess]) -> Any:
         """Hand work to a process that is idle, or to a new one; ``held`` has it meanwhile."""
         from vgd_kernel.services.heavy.process import WorkProcess
 
@@ -120,7 +121,7 @@ class Pool:
             self._processes.add(process)
             held.append(process)
         try:
-            return process.call(work, value)
+            return process.call(work, value, folder)
         finally:
             with self._lock:
                 held.clear()

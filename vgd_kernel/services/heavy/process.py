@@ -5,6 +5,7 @@ import sys
 from typing import Any
 
 from vgd_kernel.model.errors import NodeMemoryError
+from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.heavy.pickling import pack, pack_message, read_parts, unpack, write_parts
 from vgd_kernel.system.process import BROKEN_PIPE, PIPE, signal_child, spawn
 from vgd_kernel.system.signals import INTERRUPT
@@ -32,7 +33,7 @@ class WorkProcess:
         self._requests, self._answers = self._process.stdin, self._process.stdout
         write_parts(self._requests, pack(sys.path))
 
-    def call(self, work: bytes, value: Any) -> Any:
+    def call(self, work: bytes, value: Any, folder: FlowFolder) -> Any:
         """Run the pickled function ``work`` on ``value`` and return its result.
 
         Raises:
@@ -40,7 +41,7 @@ class WorkProcess:
             NodeMemoryError: The process exited during the call.
             Exception: Whatever the function raises.
         """
-        request = pack_message((work, value))
+        request = [work, *pack_message(value, folder=folder)]
         try:
             write_parts(self._requests, request)
             answer = read_parts(self._answers)
@@ -52,7 +53,7 @@ class WorkProcess:
                 "that the machine ran out of memory: send less data at a time, or lower "
                 "VGD_HEAVY_WORKERS."
             ) from None
-        succeeded, result = unpack(answer)
+        succeeded, result = unpack(answer, folder)
         if succeeded:
             return result
         raise result

@@ -3,7 +3,7 @@
 from typing import Any
 
 from vgd_kernel.services.heavy.pickling import Packed, pack
-from vgd_kernel.services.heavy.work import load_work, perform
+from vgd_kernel.services.heavy.work import folder_of_work, load_work, perform
 from vgd_kernel.system import patches
 
 
@@ -19,8 +19,10 @@ def perform_task(work: bytes, value: Packed, *, arrow: bool) -> Packed:
     """
     if not patches.runs.users:  # a plain Dask worker, rather than one in the user's kernel
         patches.isolate_tls_errors()
-    argument = value.open()
-    return Packed(*pack(_computed(perform(load_work(work), argument)), arrow=arrow))
+    function = load_work(work)
+    folder = folder_of_work(function)
+    result = _computed(perform(function, value.open(folder)))
+    return Packed(*pack(result, arrow=arrow, folder=folder))
 
 
 def _computed(result: Any) -> Any:

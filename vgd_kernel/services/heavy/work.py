@@ -7,6 +7,7 @@ from functools import lru_cache
 from typing import Any
 
 from vgd_kernel.model.net.http import HttpResponse
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 
 Work = Callable[[Any], Any]
 
@@ -20,6 +21,12 @@ def load_work(packed: bytes) -> Work:
     """Unpickle a function; raises if its dependencies cannot be imported here."""
     work: Work = pickle.loads(packed)  # noqa: S301 - it comes from our own process or client
     return work
+
+
+def folder_of_work(work: Work) -> FlowFolder:
+    """Return the folder of a function from `FlowFolder.portable`."""
+    folder: FlowFolder = work.folder() if hasattr(work, "folder") else NO_FOLDER
+    return folder
 
 
 def perform(work: Work, value: Any) -> Any:

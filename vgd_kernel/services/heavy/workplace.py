@@ -68,6 +68,7 @@ class OwnProcess(OwnThread):
 
         super().__init__(name, make)
         self._packed = folder.portable(cloudpickle.dumps(self._bench), is_remote=False)
+        self._folder = folder
         self._process: WorkProcess | None = None
 
     def _perform(self, call: Call | None) -> Any:
@@ -79,7 +80,7 @@ class OwnProcess(OwnThread):
             self._process = WorkProcess()
         process = self._process
         try:
-            return process.call(self._packed, call)
+            return process.call(self._packed, call, self._folder)
         finally:
             if process.has_ended or call is None:
                 self._process = None
