@@ -52,6 +52,8 @@ def _bundle(name: str) -> str:
 @cache
 def part(name: str) -> str:
     """Return a part of Node.js's library; see `vgd_kernel.model.services.JavaScript.provide`."""
+    if name == "modules":
+        return f"(() => {{ {HOST_ERRORS}\n{_bundle(name)}\n}})();0"
     if name != "globals":
         return _bundle(name)
     scripts = []
