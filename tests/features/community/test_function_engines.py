@@ -574,3 +574,87 @@ async def test_a_message_waits_for_a_broker_that_is_connecting(make_palette, qos
         writer.write(b"\x20\x02\x00\x00")  # CONNACK
         await reader.readuntil(b"online")
         writer.close()
+
+
+def in_runtime(id, code, *wires, **more):
+    func = f"(1).toLocaleString(); {code}"
+    return {"id": id, "type": "function", "func": func, "wires": [list(wires)], **more}
+
+
+def listening_flow(kind, report, **scope):
+    """A function makes a report, and three nodes later a flag shows whether it was heard."""
+    return [
+        in_runtime("f", f"flow.set('heard', 0); {report}; return msg;", "a"),
+        in_runtime("a", "return msg;", "b"),
+        in_runtime("b", "return {payload: flow.get('heard')};", "out"),
+        {"id": "listener", "type": kind, "wires": [["count"]], "scope": ["f"], **scope},
+        in_runtime("count", "flow.set('heard', flow.get('heard') + 1);"),
+    ]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("kind", "report"),
+    [("catch", "node.error('x', msg)"), ("status", "node.status('x')"), ("complete", "")],
+)
+async def test_listeners_hear_once_and_in_node_reds_order(make_palette, kind, report):
+    async with make_palette().run(listening_flow(kind, report)) as flow:
+        for _ in range(3):
+            assert [m["payload"] for m in await flow.ask("f") if "error" not in m] == [1]
+        assert (await flow.ask("b"))[0]["payload"] == 1
+        assert not flow.log
+
+
+@pytest.mark.asyncio
+async def test_catch_keeps_identity_and_groups_and_hears_python(make_palette):
+    fails = "flow.set('e', msg.fault = new Error('jam')); node.error('x', msg);"
+    entries = [
+        {"id": "outer", "type": "group"},
+        {"id": "inner", "type": "group", "g": "outer"},
+        in_runtime("f", fails, g="inner"),
+        in_runtime("apart", fails),
+        {"id": "py", "type": "function", "language": "python", "func": "1 / 0", "g": "inner"},
+        {"id": "near", "type": "catch", "scope": "group", "g": "outer", "wires": [["same"]]},
+        in_runtime("same", "return {payload: msg.fault === flow.get('e')};", "out"),
+    ]
+    async with make_palette().run(entries) as flow:
+        for id, expected in {"f": [True], "apart": [], "py": [False]}.items():
+            messages = await flow.ask(id)
+            assert [m["payload"] for m in messages if "error" not in m] == expected
+            assert [m["error"]["source"]["id"] for m in messages if "error" in m] == [id]
+
+
+@pytest.mark.asyncio
+async def test_a_subflow_reports_as_its_instance_in_order(make_palette):
+    def port(id):
+        return {"wires": [{"id": id, "port": 0}]}
+
+    entries = [
+        {"id": "s", "type": "subflow", "in": [port("i")], "out": [port("i")], "status": port("i")},
+        in_runtime("i", "flow.set('$parent.heard', 0); node.error('x', msg); return msg;", z="s"),
+        {"id": "f", "type": "subflow:s", "wires": [["wait"]]},
+        in_runtime("wait", "return msg;", "a"),
+        *listening_flow("status", "")[1:],
+        {"id": "errors", "type": "catch", "scope": ["f"], "wires": [["count"]]},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert [m["payload"] for m in await flow.ask("f", "busy") if "error" not in m] == [2]
+        assert flow.statuses["f"] == "busy"
+
+
+@pytest.mark.asyncio
+async def test_on_start_reaches_only_earlier_nodes_and_start_delays_keep_their_order(make_palette):
+    start = "node.send({payload: node.id});"
+    once = {"type": "inject", "once": True, "payloadType": "str", "wires": [["early"]]}
+    entries = [
+        in_runtime("early", "return msg;", "out"),
+        in_runtime("heard", "", "early", initialize=start),
+        in_runtime("lost", "", "out", initialize=start),
+        {"id": "i1", "payload": "first", "onceDelay": 0.01, "repeat": "1000", **once},
+        {"id": "i2", "payload": "second", "onceDelay": 0.1, **once},
+        in_runtime("keys", "return {payload: Object.keys(this)};", "out"),
+    ]
+    async with make_palette().run(entries) as flow:
+        assert [msg["payload"] for msg in flow.messages] == ["heard", "first", "second"]
+        names = (await flow.ask("keys"))[0]["payload"]
+        assert {"Date", "console", "gc"}.intersection(names) == {"Date", "console"}

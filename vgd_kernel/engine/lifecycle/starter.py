@@ -273,7 +273,7 @@ class Starter:
     def _target(self, node: RunningNode) -> Target:
         """Return a node's handler, wrapped for completion reports and asynchronous execution."""
         receive = node.handler or ignore
-        if receive is not ignore and node.id in self.hosts.islands.hosted:
+        if node.id in self.hosts.islands.hosted and is_asynchronous(receive):
             return asynchronous(node, receive, self._world, None, defers_done=True)
         return self._wrapped(node, receive)
 

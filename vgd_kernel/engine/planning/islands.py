@@ -17,7 +17,7 @@ from typing import Any, Literal, NamedTuple
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.model.catalog.community import Guest, NodeRedDemand, NodeRedRuntime
 from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in, uses_global
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.expand import LISTENERS, SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
@@ -39,11 +39,10 @@ _SELF_CONTAINED = HOLDING | FILE_TYPES | {
 }  # fmt: skip
 """Types that share nothing but messages with other nodes, unless they name a context."""
 
-_CORE = _SELF_CONTAINED | _SUPERVISED | _WEBSOCKETS | {
+_CORE = _SELF_CONTAINED | _SUPERVISED | _WEBSOCKETS | LISTENERS | {
     "function", "http in", "http response", "inject", "link call", "link in", "link out", "tcp in",
     "tcp out", "tcp request", "udp in", "udp out", "websocket in", "websocket out",
 }  # fmt: skip
-_COMMON = frozenset({"catch", "complete", "inject", "status"})
 _CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b")
 
 
@@ -218,6 +217,9 @@ def find_islands(
         if node.config is not None and "step output" in node.config.spec.roles
     }
     able = {id: n for id, n in plan.nodes.items() if id not in steps and _can_move(n, guarantees)}
+    starters = {id: n for id, n in plan.nodes.items() if n.type == "inject" and n.entry.get("once")}
+    if len(starters) > 1 and not (guarantees.has_virtual_time or guarantees.is_deployed):
+        able |= starters  # their delays must count from the same moment, and Node.js starts later
     for node in able.values():
         if demand is not None and (why := demand(node.entry)):
             for user in _users(plan, node):
@@ -302,7 +304,7 @@ def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) 
             for id in port:
                 senders[id].add(node.id)
     others = plan.nodes.keys() - moved - guests.keys()
-    pass_objects_on = _COMMON | HOLDING | FILE_TYPES | {"http request", "switch"}
+    pass_objects_on = LISTENERS | HOLDING | FILE_TYPES | {"http request", "inject", "switch"}
     python = {id for id in others if plan.nodes[id].type not in pass_objects_on}
     waiting = list(python)
     while waiting:

@@ -14,7 +14,7 @@ from typing import Any
 
 from vgd_kernel.engine.planning.islands import sends_clones
 from vgd_kernel.model.catalog.community import RunView
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.runtime.folders import FlowFolder
 
@@ -48,8 +48,8 @@ def flat_flow(
                 flat[id] = _twin(entries[id], view.folder(), is_shared=is_shared)
                 pending.append(flat[id])
     credentials = {id: entries[id].get("credentials") or {} for id in flat}
-    stand_ins = [_stand_in(e) for id, e in entries.items() if id not in flat and "wires" in e]
-    nodes = [*stand_ins, *_in_start_order(flat)]
+    nodes = [entry for entry in _in_start_order(flat) if "wires" not in entry]
+    nodes += [flat.get(id) or _stand_in(e, flat) for id, e in entries.items() if "wires" in e]
     tabs: dict[str, Entry] = {}
     for entry in nodes:
         if (z := entry.get("z")) and _add_tab(tabs, z, containers)["parent"]:
@@ -103,16 +103,19 @@ def _hosted(entry: Entry, mark: Mapping[str, Any]) -> Entry:
     return own | _place(entry)
 
 
-def _stand_in(entry: Entry) -> Entry:
+def _stand_in(entry: Entry, hosted: Mapping[str, Entry]) -> Entry:
     mark = {"type": entry["type"], "isRemote": True, "canWait": entry["type"] == "debug"}
     mark["clones"] = sends_clones(entry)
+    if entry["type"] == STATUS_TYPE and entry["z"] in hosted:
+        mark["isRemote"] = False
     own = {"id": entry["id"], "type": _STAND_IN, "name": entry.get("name", ""), "_vgd": mark}
     return own | _place(entry)
 
 
 def _place(entry: Entry) -> Entry:
     x, y = entry.get("x", 0), entry.get("y", 0)
-    return {"z": entry.get("z") or NO_TAB, "x": x, "y": y, "wires": entry["wires"]}
+    group = {"g": entry["g"]} if entry.get("g") else {}
+    return {"z": entry.get("z") or NO_TAB, "x": x, "y": y, "wires": entry["wires"], **group}
 
 
 def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:

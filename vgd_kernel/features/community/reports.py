@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from functools import partial
 from typing import Any, get_args
 from weakref import WeakKeyDictionary
 
@@ -35,7 +36,7 @@ class NodeJsError(FlowError):
 
 
 class Reports:
-    """The stateless handlers for calls from Node.js."""
+    """The handlers for calls from Node.js."""
 
     def __init__(
         self,
@@ -45,12 +46,14 @@ class Reports:
     ) -> None:
         """``context`` looks up a node's context by ID, and ``notify`` calls Node.js."""
         self._view, self._context, self._notify = view, context, notify
+        self._routing = ("", "")
 
     def handlers(self) -> Handlers:
         return {
             "error": self._error,
-            "done": self._done,
-            "status": self._status,
+            "done": partial(self._routed, "complete", self._done),
+            "status": partial(self._routed, "status", self._status),
+            "caught": partial(self._routed, "error", self._error),
             "log": self._log,
             "env": self._view.env,
             "respond": HttpResponse.answer,
@@ -61,6 +64,20 @@ class Reports:
             "counts": self._counts,
             "json": to_json_text,
         }
+
+    def _routed(self, kind: str, report: Callable[..., None], id: str, *arguments: Any) -> None:
+        """Apply a report that Node.js has already passed to its catch, status or complete nodes."""
+        self._routing = kind, id
+        try:
+            report(id, *arguments)
+        finally:
+            self._routing = "", ""
+
+    def forward(self, listener: PlatformContext, kind: str, msg: Message) -> None:
+        """Send on what a hosted catch, status or complete node hears from a Python node."""
+        source = msg[kind].get("source", {}) if isinstance(msg.get(kind), dict) else {}
+        if self._routing != (kind, source.get("id")):
+            listener.send(msg)
 
     def _give(self, id: str, msg: Message) -> None:
         self._view.count(id, -1, 1)

@@ -75,6 +75,7 @@ class NodeRedSidecar:
         self._loaded: dict[str, Package] = {}
         self._left_out: set[Package] = set()
         self._crashes = CrashAnalyzer()
+        self._reports = Reports(view, self._context, self._notify)
         self._renewals = Renewals(view, catalogue.installation.secrets)
         self._process: NodeProcess | None = None
         self._contexts: ContextBridge | None = None
@@ -100,6 +101,9 @@ class NodeRedSidecar:
         self._view.report_loading(ctx.id, "waiting for Node.js")
         if hosted.is_function and (reason := self._missing_module(node)):
             self._hosted.fail(hosted, reason)  # now, because a strict start does not await Node.js
+
+        if node is not None and node.spec.hears:
+            return partial(self._reports.forward, hosted.ctx, node.spec.hears)
 
         async def receive(msg: Message) -> None:
             if hosted.failure:
@@ -264,12 +268,11 @@ class NodeRedSidecar:
         launch = directory.relay("web").handover.attach(launch)  # the thread may outlive `close`
         self._hosted.notice()
         contexts = self._contexts = ContextBridge(self._view, directory.journal)
-        reports = Reports(self._view, self._context, self._notify)
         handlers: Handlers = {
             **contexts.handlers(),
             "idle": self._on_idle,
-            **reports.handlers(),
-            "send": partial(self._on_send, reports),
+            **self._reports.handlers(),
+            "send": self._on_send,
             **self._renewals.handlers(),
             "ack": self._on_ack,
             "deployed": self._on_deployed,
@@ -381,14 +384,14 @@ class NodeRedSidecar:
         self._deployed.set()
         self._regulate()
 
-    def _on_send(self, reports: Reports, id: str, port: int, cause: int, msg: Message) -> None:
+    def _on_send(self, id: str, port: int, cause: int, msg: Message) -> None:
         delivery = self._deliveries.get(cause)
         if delivery is not None and not delivery.acknowledged.cancelled():
             if delivery.hosted.ctx.id == id:
                 self._view.resume_parts(id, delivery.msg, delivery.parts)
         elif cause and self._watching and self._watching.is_durable:
             return  # the node has stopped, and its successor gets the input again
-        reports.send(id, port, msg)
+        self._reports.send(id, port, msg)
 
     def _on_ack(self, numbers: list[int]) -> None:
         for delivery in map(self._deliveries.get, numbers):

@@ -105,7 +105,7 @@ function speedUpFunctions() {
     const realm = createContext(vm.constants.DONT_CONTEXTIFY, options);
     for (const kind of adoptsRestored ? classesOf(realm) : [])
       Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
-    return Object.assign(realm, sandbox);
+    return Object.defineProperties(realm, Object.getOwnPropertyDescriptors(sandbox));
   };
   vm.Script = Script;
 }

@@ -1,7 +1,9 @@
 // Node-RED runs a flow whose subflows Python has expanded (../flat_flow.py). This gives its nodes
 // what the flat flow lacks: the document, environment values, and the flows around an instance.
 'use strict';
+const { inspect } = require('node:util');
 const { ask } = require('../../../services/nodejs/scripts/border');
+const { nodeOf } = require('./wires');
 
 const environment = new Map();
 let document = [];
@@ -45,10 +47,52 @@ function install(fromRuntime) {
   };
 }
 
+/** Return a tab's groups by ID. Those in a subflow instance have its ID as a prefix. */
+function groupsOf({ id: tab, parent }) {
+  const expanded = id => (id && parent ? `${tab}-${id}` : id);
+  const groups = document.filter(({ type }) => type === 'group');
+  return Object.fromEntries(
+    groups.map(({ id, g }) => [expanded(id), { id: expanded(id), g: expanded(g) }])
+  );
+}
+
+/**
+ * Return the catch or status nodes that hear a node, each with its message. `handle` is Node-RED's
+ * method for one flow. What a subflow does not handle goes on as a report of its instance.
+ */
+function listeners(node, kind, handle) {
+  const heard = [];
+  const collecting = listener =>
+    Object.create(listener, { receive: { value: msg => heard.push([listener, msg]) } });
+  const isGlobal = node._flow?.id === 'global';
+  for (let reporter of isGlobal ? Object.values(node.users ?? {}) : [node])
+    while (tabs.has(reporter?._flow?.id)) {
+      const { id, [kind]: own } = reporter._flow;
+      const tab = tabs.get(id);
+      const groups = own.length && (tab.groups ??= groupsOf(tab));
+      if (own.length && handle({ id, groups, [kind]: own.map(collecting) }, reporter)) break;
+      if (kind === 'statusNodes' && nodeOf(`${id}:status`)) break;
+      reporter = tab.parent && nodeOf(id);
+    }
+  return heard;
+}
+
+/** The input handler of a subflow's status output. Source: Node-RED, `flows/Subflow.js`. */
+function setInstanceStatus({ payload, status }) {
+  const isObject = Object.prototype.toString.call(payload) === '[object Object]';
+  const names = isObject ? Object.keys(payload) : [];
+  if (typeof payload === 'string') status = { text: payload };
+  else if (isObject && (!names.length || names.some(name => /^(text|fill|shape)$/.test(name))))
+    status = payload;
+  else if (payload !== undefined)
+    status = { text: inspect(payload).replace(/(?<=^.{32}).+/s, '...') };
+  if (status !== undefined) nodeOf(this.z)?.status(status);
+}
+
 function update(entries, whole) {
   environment.clear();
   document = whole;
-  tabs = new Map(entries.filter(({ type }) => type === 'tab').map(tab => [tab.id, tab]));
+  tabs = new Map(entries.filter(({ type }) => type === 'tab').map(tab => [tab.id, { ...tab }]));
 }
 
-module.exports = { install, update };
+module.exports = { install, listeners, setInstanceStatus, update };

@@ -1,7 +1,7 @@
 // The Node.js sidecar's entry point: runs the tabs with community nodes for ../sidecar.py.
 //
-// Node-RED's own runtime loads, starts, wires and closes their nodes. Errors and statuses go to
-// Python, which knows the catch and status nodes of both sides.
+// Node-RED's own runtime loads, starts, wires and closes their nodes. Errors and statuses reach
+// the catch and status nodes here, and also go to Python, which logs and counts them.
 'use strict';
 const { createRequire, enableCompileCache, flushCompileCache } = require('node:module');
 const path = require('node:path');
@@ -83,12 +83,28 @@ function listenToNodes() {
     wires.status(id, () => [copy, packages.wordsFor(id, copy)]);
   });
   const { prototype } = fromRuntime('@node-red/runtime/lib/flows/Flow').Flow;
-  const { handleError } = prototype;
+  const { handleComplete, handleError, handleStatus } = prototype;
+  prototype.handleComplete = function (node, msg) {
+    if (!node.type.startsWith('subflow:')) handleComplete.call(this, node, msg);
+  };
+  prototype.handleStatus = function (node, status, reporter = node, isMuted = false) {
+    if (this.TYPE !== 'flow') return handleStatus.call(this, node, status, reporter, isMuted);
+    if (!isMuted) handleStatus.call({ statusNodes: [] }, node, status);
+    const heard = flatFlow.listeners(reporter, 'statusNodes', (flow, each) =>
+      handleStatus.call(flow, node, status, each, true)
+    );
+    wires.announce(heard, reporter);
+    return heard.length > 0;
+  };
   prototype.handleError = function (node, error, msg, reporter = node) {
     if (this.TYPE !== 'flow') return handleError.call(this, node, error, msg, reporter);
     const code = typeof error.code === 'object' ? '' : error.code;
+    const source = Object.create(node, { warn: { value() {} } }); // Python warns of a loop
+    const heard = flatFlow.listeners(reporter, 'catchNodes', (flow, each) =>
+      handleError.call(flow, source, error, msg, each)
+    );
     const call = [
-      'error',
+      heard.length ? 'caught' : 'error',
       reporter.id,
       node.type === 'function' ? String(error) : blame.textOf(error),
       code
@@ -100,6 +116,7 @@ function listenToNodes() {
     } catch {
       border.notify(...call, { _msgid: msg._msgid }, {});
     }
+    wires.announce(heard, reporter, msg);
     wires.release(reporter, msg);
     return true;
   };
@@ -118,6 +135,7 @@ function createNodes() {
   RED._.nodes.registerType(`${core.PACKAGE}/${STAND_IN}`, STAND_IN, function (entry) {
     RED._.nodes.createNode(this, entry);
     this.scope = []; // as a status node, it receives nothing here
+    if (entry._vgd.type === 'subflow-status') this.on('input', flatFlow.setInstanceStatus);
   });
   flowUtil.createNode = async (flow, entry) => {
     const { id, type, _alias, _vgd: mark } = entry;

@@ -20,6 +20,7 @@ const [NOTHING, SAMPLES, COPIES, STEPS] = [-1, 1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
 const MAX_SAMPLES = 100;
 const GIVEN_KEY = '__vgd_given__';
+const LISTENERS = new Set(['catch', 'complete', 'status']);
 const WIRED = Symbol('wired');
 
 const wiredNodes = new Map();
@@ -151,6 +152,7 @@ class Port {
 class WiredNode extends HopTracker {
   ports = [];
   receiver = undefined;
+  startedIn = deferred;
 
   constructor(node, mark) {
     super(node, mark.package);
@@ -200,6 +202,12 @@ function run(hop) {
   const isAtWork = hop.msg !== undefined;
   if (isAtWork) wired.returned(hop);
   return isAtWork;
+}
+
+/** Hand messages to catch or status nodes, as part of a node's work on `msg`. Python counts them. */
+function announce(heard, reporter, msg) {
+  const hop = heard.length && (reporter[WIRED]?.causeOf(msg) ?? blame.owner());
+  for (const [listener, message] of heard) blame.during(hop, () => listener.receive(message));
 }
 
 /** Take a message from Python. */
@@ -285,7 +293,7 @@ function interceptNodes({ prototype }, { log, util }) {
     if (watching.isDurable && causeNumber()) msg._msgid ||= cause.msg._msgid;
     msg._msgid ||= id ?? util.generateId();
     if (port.level !== STEPS) port.note(msg);
-    else if (!firstRunning(wired.node, number))
+    else if (!firstRunning(wired.node, number) && !isStarting(wired))
       cross(wired.node, border.notify, ['send', port.id, number, causeNumber()], msg);
     return id ?? msg._msgid;
   }
@@ -324,8 +332,13 @@ function interceptNodes({ prototype }, { log, util }) {
     }
   }
 
+  /** Whether a function's On Start code runs before later nodes exist. Modules delay it. */
+  const isStarting = ({ node, startedIn }) =>
+    deferred && startedIn === deferred && node.type === 'function' && !node.libs.length;
+
   /** Node-RED would drop what is sent to a node that it is about to start. */
   function defer(node, wired, result) {
+    if (isStarting(wired)) return false;
     const isReady = id => node._flow.getNode(id);
     if (!deferred.senders.has(node) && node.wires.flat().every(isReady)) return false;
     const hop = new Hop(wired, {}, wired.causeOf(result)?.delivery);
@@ -351,15 +364,16 @@ function interceptNodes({ prototype }, { log, util }) {
       if (wired.isRemote || (watching.isStepping && this.type === 'link in'))
         return cross(this, border.notify, ['give', this.id], msg);
       const owner = blame.owner();
-      wired.given.note(msg);
+      if (!LISTENERS.has(this.type)) wired.given.note(msg);
       run(new Hop(wired, msg, owner.msg && owner.delivery));
     },
     _complete(msg, error) {
       const wired = this[WIRED];
-      if (!wired || error || hooked.size) _complete.call(this, msg, error);
-      if (!wired || error) return;
+      if (!wired || error) return _complete.call(this, msg, error);
       wired.callsDone = true;
       if (wired.isHeard) cross(this, border.notify, ['done', this.id], msg);
+      if (wired.isHeard || hooked.size)
+        blame.during(wired.causeOf(msg) ?? blame.owner(), () => _complete.call(this, msg));
       wired.release(msg);
     },
     close(removed) {
@@ -402,7 +416,9 @@ function reportIdle() {
 }
 
 module.exports = {
+  announce,
   deliver,
+  nodeOf: id => wiredNodes.get(id)?.node,
   install(fromRuntime) {
     const tools = fromRuntime('@node-red/util');
     codec.PythonObject.prototype.toJSON = function () {

@@ -20,6 +20,7 @@ const isPipe = Number.isNaN(Number(callsAt));
 const out = isPipe ? fs.openSync(answersAt, 'r+') : Number(answersAt);
 const exit = process.reallyExit.bind(process);
 const { gc, setImmediate } = globalThis;
+require('node:v8').setFlagsFromString('--no-expose-gc'); // functions get no `gc`
 const { readSync, writeSync } = fs;
 
 const turnEnds = [];
