@@ -230,3 +230,15 @@ def test_a_setter_writes_what_set_writes(msg: dict[str, Any], path: str, value: 
     other = clone_value(msg)
     assert paths.setter(path)(msg, value) == paths.set(other, path, value)
     assert msg == other
+
+
+def test_a_named_property_of_an_array_is_set_and_one_of_a_buffer_is_reported(caplog):
+    msg = {"readings": [1], "frame": b"a"}
+    for path in ("readings.unit", "readings.by.room", "frame.unit"):
+        assert paths.set(msg, path, "C")
+    assert msg == {"readings": [1], "frame": b"a"}
+    assert [paths.get(msg, f"readings.{key}") for key in ("unit", "by.room")] == ["C", "C"]
+    assert paths.delete(msg, "readings.unit")
+    assert paths.get(msg, "readings.unit") is UNDEFINED
+    assert "other references" in caplog.messages[0]
+    assert "'frame'" in caplog.messages[1]

@@ -11,6 +11,7 @@ converts an integer key to a string. A missing value is ``UNDEFINED``. Source: N
 
 from __future__ import annotations
 
+import logging
 import re
 from collections.abc import Callable, Iterable, Mapping, MutableMapping
 from dataclasses import dataclass
@@ -24,8 +25,9 @@ from vgd_kernel.model.js.text import code_units
 from vgd_kernel.model.js.values import number_text, to_number, to_text
 from vgd_kernel.model.message import UNDEFINED
 
-_DIGITS = re.compile(r"[0-9]+\Z")
+logger = logging.getLogger(__name__)
 
+_DIGITS = re.compile(r"[0-9]+\Z")
 
 ADVICE = 'expected a path such as payload.items[0]["a name"]. Fix the path.'
 
@@ -325,11 +327,29 @@ def set(obj: Any, path: str | Path, value: Any) -> bool:
             _write(obj, key, child)
         elif not holds_properties(child):
             return False
+        elif not isinstance(child, (Mapping, ArrayValue)) and _is_name(keys[index + 1]):
+            _warn_of_name(str(key), is_array=type(child) is list)
+            if type(child) is list:
+                _write(obj, key, child := ArrayValue(child))
         obj = child
     if isinstance(obj, bytes) and _is_index(keys[-1]):
         return set(root, tuple(keys[:-1]), _with_byte(obj, int(keys[-1]), value))
     _write(obj, keys[-1], value)
     return True
+
+
+def _is_name(key: Any) -> bool:
+    return isinstance(key, str) and key != "length" and not _is_index(key)
+
+
+@lru_cache(256)
+def _warn_of_name(parent: str, *, is_array: bool) -> None:
+    """Warn once that a Python value cannot take a named property in place."""
+    if is_array:
+        text = "the array %r. Unlike in Node-RED, other references to that array do not get it"
+    else:
+        text = "%r, which is a buffer, a date or a similar value. Unlike in Node-RED, it is lost"
+    logger.warning(f"A named property was set on {text}. Use an object instead.", parent)  # noqa: G004
 
 
 def _with_byte(data: bytes, index: int, value: Any) -> bytes:
@@ -362,6 +382,8 @@ def _write(obj: Any, key: str | int, value: Any) -> None:
         if not 0 <= (length := to_number(value)) < 2**24 or length % 1:
             raise ThrownError("Invalid array length", kind="RangeError")
         obj[int(length) :] = [None] * (int(length) - len(obj))
+    elif isinstance(obj, ArrayValue):
+        obj.named[str(key)] = value
 
 
 def delete(obj: Any, path: str | Path) -> bool:
@@ -385,6 +407,8 @@ def delete(obj: Any, path: str | Path) -> bool:
         obj[last : last + 1 or None] = []
     elif isinstance(obj, list) and _is_index(last) and int(last) < len(obj):
         obj[int(last)] = None
+    elif isinstance(obj, ArrayValue):
+        obj.named.pop(str(last), None)
     return True
 
 
