@@ -3,7 +3,8 @@ import jsonata from 'jsonata';
 
 const host = globalThis.__host;
 const MAX_CACHED = 1000;
-const NUMBER = '\ue000number'; // tags NaN and Infinity, which JSON lacks
+const NUMBER = '\ue000number'; // tags NaN, Infinity and undefined, which JSON lacks
+const INPUT = '\ue000input'; // tags the path of an input's object, so that Python returns the original
 
 const revived = (_, value) => (value?.[NUMBER] ? Number(value[NUMBER]) : value);
 const parse = text => JSON.parse(text, text.includes('\\ue000number') ? revived : undefined);
@@ -14,9 +15,28 @@ function plain(_, value) {
   return isFunction ? null : value;
 }
 
+/** The message, the bindings, and the context values that the current evaluation has read. */
+let inputs = [];
+
+function resultText(result) {
+  const places = new Map([[inputs, null]]);
+  if (typeof result === 'object')
+    for (const parent of places.keys())
+      for (const [key, item] of Object.entries(parent))
+        if (typeof item === 'object' && item && !places.has(item))
+          places.set(item, [parent, Array.isArray(parent) ? Number(key) : key]);
+  const pathOf = place => (place ? [...pathOf(places.get(place[0])), place[1]] : []);
+  return JSON.stringify({ value: result }, function (key, value) {
+    if (value === undefined && Array.isArray(this)) return { [NUMBER]: '' };
+    const path = pathOf(places.get(value));
+    return path.length > 1 ? { [INPUT]: path } : plain(key, value);
+  });
+}
+
 function call(name, ...args) {
   const { value, error } = parse(host.ask(JSON.stringify([name, args], plain)));
   if (error !== undefined) throw new Error(error);
+  if (name.endsWith('Context')) inputs.push(value);
   return value;
 }
 globalThis.window = {
@@ -44,10 +64,9 @@ function compiled(definition) {
 let outcome = '';
 async function evaluate(text) {
   try {
-    const [definition, ...inputs] = parse(text);
-    const expression = compiled(definition);
-    const value = inputs.length ? await expression.evaluate(...inputs) : undefined;
-    outcome = JSON.stringify({ value }, plain);
+    inputs = parse(text);
+    const expression = compiled(inputs.shift());
+    outcome = resultText(inputs.length ? await expression.evaluate(...inputs) : undefined);
   } catch (error) {
     outcome = JSON.stringify({ error: String(error.message ?? error), code: error.code });
   }
@@ -58,6 +77,6 @@ host.enter = text => {
 };
 host.settle = () => {
   const text = outcome;
-  outcome = '';
+  [outcome, inputs] = ['', []];
   return text;
 };

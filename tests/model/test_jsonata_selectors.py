@@ -45,3 +45,52 @@ def test_half_a_choice_is_an_error(expression):
 
 def test_the_examples_of_the_module_hold():
     assert doctest.testmod(jsonata_selectors).failed == 0
+
+
+@pytest.mark.parametrize(
+    "expression",
+    [
+        "rooms[1]",
+        "$reverse(rooms[on = false])[0]",
+        "$lookup(byName, 'hall')",
+        "$reverse(rooms)[0]",
+        "{'n': 1 + 1, 'room': byName.hall}.room",
+        "$merge([byName, {'other': 1}]).hall",
+        "$filter(rooms, function($room, $i) { $i = 1 })",
+    ],
+)
+def test_any_result_has_the_original_among_equal_objects(expression):
+    hall = {"on": False, "raw": b"a"}
+    msg = {"rooms": [dict(hall), hall], "byName": {"attic": dict(hall), "hall": hall}}
+    evaluate = compile_jsonata(expression)
+    assert [evaluate(msg) is hall for _ in range(2)] == [True, True]
+
+
+def test_a_filter_returns_the_original_rows():
+    rows = [{"n": 1}, {"n": 2}, {}, {"n": 2}]
+    assert [*map(id, compile_jsonata("rows[n = 2]")({"rows": rows}))] == [id(rows[1]), id(rows[3])]
+    assert compile_jsonata("rows[n < 2]")({"rows": rows}) is rows[0]
+    assert compile_jsonata("rows[n > 2]")({"rows": rows}) is UNDEFINED
+
+
+@pytest.mark.parametrize("expression", ["$clone(a)", "$merge([a])", "{'n': a.n + 0}"])
+def test_an_equal_new_object_is_not_the_original(expression):
+    msg = {"a": {"n": 1}}
+    result = compile_jsonata(expression)(msg)
+    assert result == msg["a"]
+    assert result is not msg["a"]
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("payload.*", [2, 1]),
+        ("$keys(payload)", ["7", "b"]),
+        ("$each(payload, function($v) { $v })", [2, 1]),
+        ("'' & payload", '{"7":2,"b":1}'),
+        ("$split('a😀', '')", ["a", "\ud83d", "\ude00"]),
+        ("$match('a', /(b)?a/).groups", [UNDEFINED]),
+    ],
+)
+def test_key_order_emoji_and_undefined_items_are_those_of_javascript(expression, expected):
+    assert compile_jsonata(expression)({"payload": {"b": 1, "7": 2}}) == expected

@@ -9,8 +9,7 @@ from __future__ import annotations
 import ctypes
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from functools import cache, lru_cache, partial
@@ -49,13 +48,10 @@ TIMEOUT_MS = 5_000
 """The evaluation timeout. The library holds the GIL, so an infinite loop would block all."""
 
 _CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
-_CONTEXT_PART = re.compile(
-    r"""\s*\$(flow|global)Context\(\s*(["'])([A-Za-z_][\w.]*)\2\s*\)((?:\.[A-Za-z_]\w*)*)"""
-    r"(?:\[(\d+)\]|(\[[^\[\]]*[=<>][^\[\]]*\]))?\s*\Z"
-)
-"""Matches a path into a context value, which may end with an index or a comparison."""
 _INEXACT = re.compile(
     r"\$(?:eval|formatBase|fromMillis|reduce|spread|toMillis|trim)\b"
+    r"|\$(?:each|keys)\b|(?:^|[.(\[{,:;=?])\s*\*"  # JavaScript lists integer keys first
+    r"""|\$split\b.*(?:""|'')"""  # and splits emoji
     r"|\$number\b(?!\s*\(\s*[^\s)])"  # without an argument that `with_numerals` can check
     r"|\$match\b.*/.*(?:\(.*\||\|.*\(|\)[?*{]).*/",  # with a group that may stay unmatched
     re.DOTALL,
@@ -63,6 +59,8 @@ _INEXACT = re.compile(
 """Matches the functions for which only jsonata.js always gives Node-RED's result."""
 _WRITES = re.compile(r"&|\$string\b")
 """Matches string conversions, in which the library writes ``null`` for unsupported values."""
+_INTEGER_KEY = re.compile(r'"\d+\\*":')
+_SCALARS = frozenset({str, int, float, bool, type(None)})
 _CIRCULAR = "A context value could not be converted"
 _INSIDE = re.compile("could not be converted|Cannot convert Python object|int too big")
 """Matches the library's errors for an unsupported value during an evaluation."""
@@ -134,42 +132,55 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
         scope: Any = value[1]
         context, key = ctx.context(scope), value[3]
         return lambda msg, bindings=None: context.get(key)
-    is_native = has_jsonatapy() and _INEXACT.search(text) is None
-    compile = _compiled if is_native else _compiled_by_reference
     if ctx is None or "$moment" not in text:
-
-        def library(text: str) -> Evaluate:
-            if not is_native:
-                return compile(text, ctx, None)
-            return with_numerals(text, lambda text: _compiled(text, ctx, None))
-
-        if ctx is not None and (part := _CONTEXT_PART.match(text)):
-            return _with_stored_objects(library(text), part, ctx)
+        library = partial(_compiled_exactly, ctx=ctx, moments=None)
         return compile_selector(text, library) or library(text)
     moments = Moments(ctx)
-    return moments.around(compile(text, ctx, moments))
+    return moments.around(_compiled_exactly(text, ctx, moments))
 
 
-def _with_stored_objects(evaluate: Evaluate, part: re.Match[str], ctx: Context) -> Evaluate:
-    """Return an evaluator that gives a context's own objects instead of the library's copies."""
-    scope: Any = part[1]
-    context, path = ctx.context(scope), part[3] + part[4] + (f"[{part[5]}]" if part[5] else "")
+def _compiled_exactly(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
+    """Use the native library until one of its results may differ from that of jsonata.js."""
+    if not has_jsonatapy() or _INEXACT.search(text):
+        return _compiled_by_reference(text, ctx, moments)
+    native = with_numerals(text, lambda text: _compiled(text, ctx, moments))
+    reference: Evaluate | None = None
+    writes, reads_context = _WRITES.search(text) is not None, "Context" in text
 
-    def select(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
-        result = evaluate(msg, bindings)
-        if not isinstance(result, (dict, list)):
-            return result
-        stored = context.get(path)
-        with suppress(TypeError, ValueError, RecursionError):  # absent, or not comparable
-            if not part[6] or type(stored) is not list:
-                return stored if type(stored) is type(result) and stored == result else result
-            if isinstance(result, dict):
-                return stored[stored.index(result)]
-            place = -1
-            return [stored[place := stored.index(item, place + 1)] for item in result]
-        return result
+    def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        nonlocal reference
+        if reference is None:
+            result = native(msg, bindings)
+            if not (writes and _INTEGER_KEY.search(str(result))) and not (
+                isinstance(result, (dict, list))
+                and (reads_context or _has_copies(result, [*msg.values(), bindings]))
+            ):
+                return result
+            reference = _compiled_by_reference(text, ctx, moments)
+        return reference(msg, bindings)
 
-    return select
+    return evaluate
+
+
+def _has_copies(result: Any, inputs: list[Any]) -> bool:
+    """Return whether a result may have a copy of an input's object. JSONata returns originals."""
+    return not set(_outlines([result])).isdisjoint(_outlines(inputs))
+
+
+def _outlines(values: list[Any]) -> Iterator[frozenset[Any]]:
+    """Yield the keys of each innermost object in some values, or the scalars of such an array."""
+    seen = set()
+    for value in values:
+        if not isinstance(value, (dict, list)) or id(value) in seen:
+            continue
+        items = value.values() if isinstance(value, dict) else value
+        if _SCALARS.issuperset(map(type, items)):
+            yield frozenset(value)
+        elif inner := [item for item in items if isinstance(item, (dict, list))]:
+            seen.add(id(value))
+            values += inner
+        else:
+            yield frozenset(item for item in value if type(item) in _SCALARS)
 
 
 @cache
@@ -203,7 +214,8 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
         if moments is not None:
             moments.stash = stash
         try:
-            result = expression.evaluate({"msg": msg} if legacy else msg, bindings, stash.hide)
+            data = {"msg": msg} if legacy else msg
+            result = expression.evaluate(data, bindings, stash.hide, stash.original)
         finally:
             stashes.clear()
             warn(stash)
@@ -393,6 +405,7 @@ class Stash:
         self.values: list[Any] = []
         self.table_keys: list[str] = []
         self._around: set[int] = set()
+        self._originals: dict[int, tuple[Any, Any]] = {}
 
     def hide(self, value: Any) -> Any:
         """Return a value with markers in place of unsupported values.
@@ -427,7 +440,16 @@ class Stash:
         else:
             copied = [self._hidden(item) for item in value]
         self._around.discard(id(value))
+        self._originals[id(copied)] = value, copied  # or its ID could be reused
         return copied
+
+    def original(self, copied: Any) -> Any:
+        """Return a marker for an object or array of the input, which `hide` may have copied."""
+        value, _ = self._originals.get(id(copied), (copied, None))
+        if not isinstance(value, (dict, list)) or (type(value) is dict and _MARK in value):
+            return self.hide(copied)
+        self.values.append(value)
+        return {_MARK: len(self.values) - 1}
 
     def _written(self, match: re.Match[str]) -> str:
         """Return a marked value as JSON, or as Python prints it if JavaScript has no such type."""

@@ -6,6 +6,7 @@ The JavaScript side is ``labextension/libraries/jsonata.mjs``.
 import json
 import re
 from collections.abc import Callable
+from functools import partial, reduce
 from itertools import count
 from typing import Any
 
@@ -15,7 +16,10 @@ from vgd_kernel.model.js.libraries import process_engine
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
 
+Convert = Callable[[Any], Any]
+
 _NUMBER = "\ue000number"
+_INPUT = "\ue000input"
 _STRING_OR_NONFINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
 
 _GRACE_S = 5.0
@@ -45,10 +49,22 @@ def _encode(value: Any) -> bytes:
     return text.encode()
 
 
-def _decode(text: bytes) -> Any:
-    if _NUMBER.encode() not in text:
-        return json.loads(text)
-    return json.loads(text, object_hook=lambda it: float(it[_NUMBER]) if _NUMBER in it else it)
+def _decode(text: bytes, find: Convert = list) -> Any:
+    """Parse JSON with tags; ``find`` returns the input at a path."""
+
+    def revived(value: dict[str, Any]) -> Any:
+        if _NUMBER in value:
+            return float(value[_NUMBER]) if value[_NUMBER] else UNDEFINED
+        return find(value[_INPUT]) if _INPUT in value else value
+
+    return json.loads(text, object_hook=revived if "\ue000".encode() in text else None)
+
+
+def _child(parent: Any, key: Any) -> Any:
+    """Return an item by the key that it has in JSON, where all keys are strings."""
+    if isinstance(parent, dict) and key not in parent:
+        return next(item for own, item in parent.items() if json.dumps(own) == key)
+    return parent[key]
 
 
 class ReferenceExpression:
@@ -75,26 +91,30 @@ class ReferenceExpression:
         self._definition = json.dumps(
             {"source": self._source, "functions": [*self._functions], "timeout": self._timeout_ms}
         )
-        self._enter(_encode([self._definition]))
+        self._enter(_encode([self._definition]), [], list)
 
     def evaluate(
-        self, data: Any, bindings: dict[str, Any] | None, hide: Callable[[Any], Any]
+        self, data: Any, bindings: dict[str, Any] | None, hide: Convert, original: Convert
     ) -> Any:
-        """Return the result, or ``UNDEFINED``; ``hide`` replaces the values that JSON lacks.
+        """Return the result, or ``UNDEFINED``.
+
+        Args:
+            hide: Replaces the values that JSON lacks.
+            original: Replaces each object or array that the result takes from the input.
 
         Raises:
             JsonataError: The evaluation failed.
         """
-        inputs = [self._definition, data, bindings or {}]
+        inputs = [data, bindings or {}]
         try:
-            request = _encode(inputs)
+            request = _encode([self._definition, *inputs])
         except (TypeError, ValueError, RecursionError):
-            request = _encode(hide(inputs))
-        return self._enter(request)
+            request = _encode([self._definition, *(inputs := hide(inputs))])
+        return self._enter(request, inputs, original)
 
-    def _enter(self, request: bytes) -> Any:
+    def _enter(self, request: bytes, inputs: list[Any], original: Convert) -> Any:
         isolate = _isolate()
-        isolate.answer(self._answer)
+        isolate.answer(partial(self._answer, inputs))
         try:
             text = isolate.enter(request, timeout_s=self._timeout_ms / 1000 + _GRACE_S, settle=True)
         except BaseException as error:
@@ -108,16 +128,18 @@ class ReferenceExpression:
         isolate.answer(bytes)  # lets go of the node's context
         _idle.append(isolate)
         try:
-            outcome = _decode(text)
+            outcome = _decode(text, lambda path: original(reduce(_child, path, inputs)))
         except RecursionError:
             outcome = {"error": "The result is nested too deeply. Return only a part of it."}
         if "error" in outcome:
             raise JsonataError.verbatim(outcome["error"], outcome.get("code", ""))
         return outcome.get("value", UNDEFINED)
 
-    def _answer(self, question: bytes) -> bytes:
+    def _answer(self, inputs: list[Any], question: bytes) -> bytes:
         try:
             name, arguments = _decode(question)
-            return _encode({"value": self._functions[name](*arguments)})
+            answer = _encode({"value": (value := self._functions[name](*arguments))})
+            inputs += [value] if name.endswith("Context") else []
         except Exception as error:  # noqa: BLE001 - thrown in the expression that called
             return _encode({"error": jsonata_error(str(error), self._source)})
+        return answer

@@ -1,15 +1,18 @@
 """Evaluates JSONata expressions that only select values from a message, without copying them.
 
-jsonata.js returns the message's own objects, but the library returns copies. So paths, lists and
-objects of paths, and conditionals between paths are evaluated here.
+jsonata.js returns the message's own objects, but the library returns copies. So paths, filters,
+lists and objects of paths, and conditionals between paths are evaluated here.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from contextlib import suppress
+from itertools import compress
 from typing import Any
 
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_rewriting import tokens
 from vgd_kernel.model.message import UNDEFINED, Message, clone_value
 
@@ -26,6 +29,8 @@ _PATH = re.compile(rf"{_NAMED}\Z")
 _PAIR = re.compile(rf"""\s*(["'])([^"'\\]*)\1\s*:({_NAMED})(?:,(?!\s*\Z)|\Z)""")
 """A name and a path, in the braces of an object."""
 _LIST = re.compile(rf"\s*\[({_NAMED}(?:,{_NAMED})*)\]\s*\Z")
+_FILTER = re.compile(rf"({_NAMED})\[([^][(){{}}?%#@]*[=<>][^][(){{}}?%#@]*)\]\s*\Z")
+"""A path and a comparison, which cannot be an index."""
 _CONSTANT = re.compile(
     r"""\s*(?:-?[0-9]+(?:\.[0-9]+)?|"[^"\\]*"|'[^'\\]*'|true|false|null|\[\s*\]|\{\s*\})\s*\Z"""
 )
@@ -42,6 +47,8 @@ def compile_selector(text: str, compile: Compile) -> Evaluate | None:
         return None
     if path := _path(text, compile):
         return path
+    if (parts := _FILTER.match(text)) and (rows := _path(parts[1], compile)):
+        return _filter(compile(text), rows, compile(f"{parts[1]}.(({parts[2]}) ? 1 : 0)"))
     if pairs := _pairs(text):
         return _object_builder(
             {key: _path(part, compile) or compile(part) for key, part in pairs.items()}
@@ -68,6 +75,20 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
         return value
 
     return follow
+
+
+def _filter(whole: Evaluate, rows_of: Evaluate, flags_of: Evaluate) -> Evaluate:
+    """Return an evaluator that picks the objects of a list for which a comparison holds."""
+
+    def pick(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+        rows = rows_of(msg, bindings)
+        if type(rows) is list and len(rows) > 1 and all(type(row) is dict for row in rows):
+            with suppress(ExpressionError):  # the whole expression has the right position
+                matches = list(compress(rows, flags_of(msg, bindings)))
+                return matches if len(matches) > 1 else next(iter(matches), UNDEFINED)
+        return whole(msg, bindings)
+
+    return pick
 
 
 def _pairs(text: str) -> dict[str, str]:
