@@ -278,7 +278,7 @@ class _SharedMethods:
         """Builds a pandas DataFrame from one or more messages, or converts a DataFrame to rows."""
     def dates_and_text(
         self, /, column: str = "", *,
-        action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad", "months", "rows"] = "period",
+        action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad", "months", "rows", "columns"] = "period",
         order: Literal["auto", "day", "month", "seconds", "excel", "format"] = "auto",
         part: Literal["year", "quarter", "month", "month name", "week", "day", "weekday", "hour", "minute", "ISO year", "ISO year and week"] = "year",
         period: Literal["hour", "day", "week", "month", "quarter", "year"] = "month",

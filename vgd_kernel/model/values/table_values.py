@@ -8,6 +8,7 @@ table as a list of rows.
 import datetime
 import math
 import operator
+import re
 from typing import Any
 
 
@@ -130,11 +131,33 @@ _TYPE_NAMES = {
     **dict.fromkeys(("datetime64", "datetime", "date"), "date"),
     **dict.fromkeys(("timedelta64", "timedelta"), "duration"),
     "boolean": "boolean",
+    **dict.fromkeys(("struct", "map", "dict"), "object"),
+    **dict.fromkeys(("list", "large_list", "fixed_size_list", "ndarray"), "list"),
 }
+
+
+def json_losses(name: Any, array: Any) -> list[str]:
+    """Return warnings about the parts of a nested Arrow array that JSON cannot hold."""
+    parts, forms = list(getattr(array, "chunks", [array])) if array.type.num_fields else [], []
+    for part in parts:
+        if (kind := str(part.type)).startswith(("struct", "map")):
+            parts += part.flatten() if kind.startswith("struct") else [part.values]
+            forms += ["maps as lists of pairs"] * kind.startswith("map")
+        elif part.type.num_fields:
+            parts.append(part.flatten())
+        elif kind in ("float", "double") and not all(map(math.isfinite, part.drop_null().tolist())):
+            forms.append("no numbers for NaN or infinity")
+        elif not re.match(r"null|bool|u?int|double|dict|\w*(float|string)", kind):
+            forms.append(f"{kind} as text")
+    lost = " and ".join(dict.fromkeys(forms))
+    return [f'Column "{name}" was written as JSON, with {lost}. Parquet keeps them.'] * bool(lost)
 
 
 def type_name(column: Any) -> str:
     """Return the type of a pandas column as forms, the data panel and messages name it."""
     from pandas.api.types import infer_dtype
 
-    return _TYPE_NAMES.get(infer_dtype(getattr(column.dtype, "categories", column)), "text")
+    kind = infer_dtype(getattr(column.dtype, "categories", column))
+    classes = {type(cell).__name__ for cell in column.head(100)} if kind == "mixed" else set()
+    own = classes.pop() if len(classes) == 1 else str(column.dtype)
+    return _TYPE_NAMES.get(own.partition("<")[0]) or _TYPE_NAMES.get(kind, "text")

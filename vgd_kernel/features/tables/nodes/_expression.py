@@ -26,7 +26,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import literal
+from vgd_kernel.features.tables.nodes._table import literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
@@ -137,7 +137,21 @@ def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
     if is_date and high.constant is UNDEFINED and _is_day(scope, syntax.parts[-1]):
         value, high = scope.alike(value, high)
         value = Value(f"{scope.series(value).within()}.dt.normalize()", "date")
+    elif is_date and not high.is_single and scope.table.frame is not None:
+        _warn_of_midnight(scope, value, high)
     return operate(scope, "and", [*starts, _compare(scope, "<=" if low else ">", value, high)])
+
+
+def _warn_of_midnight(scope: Scope, value: Value, high: Value) -> None:
+    """Warn if a bound cuts off its day; it may be a date that a file gave as a timestamp."""
+    table = scope.table
+    at, end = (f"{scope.series(x).within()}.dt.tz_localize(None)" for x in scope.alike(value, high))
+    names = (x for x in getattr(table.frame, "columns", ()) if table.column(x) in high.code)
+    table.warn_if(
+        f"({at} > {end}) & ({at}.dt.normalize() == {end})",
+        f"between ends at midnight for {quoted(names)}, so later times of that day are outside. To "
+        'include them, set its type to day in "read table". To confirm this, use >= and <=.',
+    )
 
 
 def _is_day(scope: Scope, syntax: Syntax) -> bool:

@@ -145,6 +145,7 @@ class TableStep(Node):
 
     def _code(self, tables: Sequence[Table], result: str) -> _Code:
         table, *others = (Table(each.name, each.frame, tables[0].warnings) for each in tables)
+        table.conditions = tables[0].conditions
         lines = []
         try:
             for each, name, code in self._assignments(table, others, result):

@@ -16,6 +16,7 @@ from difflib import get_close_matches
 from typing import TYPE_CHECKING, Any, Literal, Protocol, runtime_checkable
 
 from vgd_kernel.features.tables.nodes._helpers import definitions
+from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.preview import FieldError
 
 if TYPE_CHECKING:
@@ -46,12 +47,14 @@ class Table:
         frame: Its value, never changed in place; None if unknown.
         warnings: Warnings for the user, one sentence each.
         after_row: Follows the number of a row in messages, to say which table it is in.
+        conditions: The warnings of `warn_if`, by the code of their condition.
     """
 
     name: str
     frame: pd.DataFrame | None = None
     warnings: list[str] = field(default_factory=list)
     after_row: str = ""
+    conditions: dict[str, str] = field(default_factory=dict)
 
     def __str__(self) -> str:
         return self.name
@@ -94,6 +97,12 @@ class Table:
     def warn(self, *sentences: str) -> None:
         """Add warnings, each only once."""
         self.warnings += [each for each in sentences if each not in self.warnings]
+
+    def warn_if(self, condition: str, sentence: str) -> None:
+        """Add a warning if a condition holds for any row; a query checks that too."""
+        self.conditions[condition] = sentence
+        if self.frame is not None and evaluate(condition, {self.name: self.frame}).any():
+            self.warn(sentence)
 
 
 @dataclass(frozen=True, slots=True)
@@ -188,7 +197,7 @@ def kind_of(column: pd.Series[Any]) -> Kind:
         return "text"
     if column.dtype.name.startswith(("decimal", "null")):  # Arrow's
         return "number" if column.dtype.name.startswith("decimal") else "unknown"
-    if column.dtype.kind in "OUS":
+    if column.dtype.kind in "OUS" and not column.dtype.name.startswith("extension"):
         return _INFERRED.get(pd.api.types.infer_dtype(column, skipna=True), "other")
     kinds: dict[str, Kind] = {
         "b": "boolean",

@@ -23,7 +23,7 @@ from vgd_kernel.model.form import hint
 
 Action = Literal[
     "read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length",
-    "replace", "split", "extract", "pad", "months", "rows",
+    "replace", "split", "extract", "pad", "months", "rows", "columns",
 ]  # fmt: skip
 Part = Literal[
     "year",
@@ -68,6 +68,7 @@ class DatesAndTexts(TableStep):
     - **Text**: change the case, trim, count characters, replace text, split and keep one part,
       split into one row per trimmed part (`\n` splits lines) or list element, extract with a
       regex, or pad with zeros
+    - **Objects**: split into a column per field, such as `item.price`
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
     on Monday. When converting time zones, times without a zone are treated as UTC.
@@ -92,7 +93,7 @@ class DatesAndTexts(TableStep):
         labels=(
             Label("{part} of {column}", {"action": ["part"]}),
             Label("{column} by {period}", {"action": ["period"]}),
-            Label("split {column} into rows", {"action": ["rows"]}),
+            Label("split {column} into {action}", {"action": ["rows", "columns"]}),
             Label("Title Case {column}", {"action": ["title"]}),
             Label("{action}case {column}", {"action": ["lower", "upper"]}),
             Label("{action} {column}"),
@@ -115,6 +116,7 @@ class DatesAndTexts(TableStep):
                     "replace": "Replace text",
                     "split": "Split and keep one part",
                     "rows": "Split into rows",
+                    "columns": "Split objects into columns",
                     "extract": "Extract with a regular expression",
                     "pad": "Pad with zeros",
                 }
@@ -184,6 +186,9 @@ class DatesAndTexts(TableStep):
             source = table.column(self.column) if is_list else texts(table, self.column)
             separator = {r"\n": "\n", r"\t": "\t"}.get(self.separator, self.separator)
             yield f"split_rows({table}, {literal(target)}, {source}, {literal(separator)})"
+            return
+        if self.action == "columns":
+            yield f"split_fields({table}, {literal(self.column)}, {literal(target)})"
             return
         if self.action == "read":
             code = read_dates(table, self.column, self.order, self.format)

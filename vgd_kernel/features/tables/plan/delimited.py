@@ -35,6 +35,7 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
     SAMPLE_BYTES,
     TAIL_BYTES,
     escaped_line,
+    note_empty_strings,
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
@@ -183,6 +184,9 @@ def _scan_file(
     if not visible(layout.scan(excerpt.path)).collect().equals(expected):
         raise NotScannedError("some cells need to be converted")
     _check_texts(file, checks.doubtful(index[-1][0]), layout, index, options, work)
+    if layout.gaps:
+        with pa.OSFile(str(file.path)) as whole:
+            note_empty_strings(whole, options, reading)
     if padded := [name for name in layout.cells if name in layout.padded]:
         reading.notes.append(change_note("trimmed", padded))
         reading.warnings += [f"Column {quoted(x)} {SAME_TEXT}." for x in padded if checks.merges(x)]

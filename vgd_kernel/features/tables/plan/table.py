@@ -483,7 +483,9 @@ class StepTable(LazyTable):
 def _nan_marks(frame: pl.LazyFrame, result: Query) -> dict[str, pl.Expr]:
     """Mark the NaNs in those columns of a source that reach a result, as the reader does."""
     floats = (name for name, kind in frame.collect_schema().items() if kind.is_float())
-    return {name: pl.col(name).fill_nan(STORED_NAN) for name in floats if name in result.sample}
+    renamed = [x.column for part in result.walk() for x in getattr(part.step, "renames", ())]
+    shown = [*result.sample, *renamed]  # a join may have added a suffix
+    return {x: pl.col(x).fill_nan(STORED_NAN) for x in floats if any(x in each for each in shown)}
 
 
 def _with_stored_tables(query: Query, scratch: Path) -> Query:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import copy
 import re
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import fields, replace
 from functools import partial, reduce
@@ -42,6 +42,7 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     spelling_styles,
 )
 from vgd_kernel.features.tables.nodes._formats.options import (
+    KEEP_TYPES,
     Options,
     Reading,
     Rule,
@@ -70,6 +71,7 @@ MAX_COLUMNS = 16_384
 """As in Excel."""
 
 NOT_A_NUMBER = ("NaN", "nan")
+_EMPTY_STRINGS = f'Each "" was read as an empty cell. To keep it as text, turn on {KEEP_TYPES}.'
 
 _DIGITS = pa.large_binary()
 """Numeric columns are read as binary, which skips UTF-8 validation."""
@@ -117,8 +119,35 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
         heights = (1 + "".join(row).count("\n") for row in rows[:-1])
         lines = list(accumulate(heights, initial=1)) if has_breaks else ()
         cells = cells_of(rows, header, options, reading, lines)
+        if options.keeps_types and dialect.quote and '""' in text:
+            _keep_empty_strings(cells, text, dialect, lines)
+        note_empty_strings(pa.BufferReader(text.encode()), options, reading)
     cells.decimal = "" if reading.guesses["separator"] == ";" else "."
     return cells
+
+
+def note_empty_strings(file: Any, options: Options, reading: Reading) -> None:
+    """Log it if an Arrow file has the cell ``""`` below its first line."""
+    ends = re.escape(reading.guesses["separator"].encode()) + b"\r\n"
+    cell = re.compile(b'""(?<![^%s]"")(?![^%s])' % (ends, ends))
+    size = min(file.size(), SAMPLE_BYTES) if reading.is_cut else file.size()
+    spans = _chunk_ranges(file, file.read_at(min(size, SAMPLE_BYTES), 0).find(b"\n") + 1, size)
+    chunks = (file.read_at(end - start, start) for start, end in spans if options.is_quoted)
+    if _EMPTY_STRINGS not in reading.notes and any(b'"' in x and cell.search(x) for x in chunks):
+        if options.keeps_types:
+            reading.irregularity = "it has empty strings"
+        else:
+            reading.notes.insert(0, _EMPTY_STRINGS)
+
+
+def _keep_empty_strings(cells: Cells, text: str, dialect: Dialect, lines: Sequence[int]) -> None:
+    """Put "" into the empty cells that were quoted; only these are filled by doubled quotes."""
+    ends = re.escape(dialect.separator) + "\r\n"
+    rows = split(re.sub(f'""(?<![^{ends}]"")(?![^{ends}])', '""""', text), dialect)[0]
+    by_line = dict(zip(lines or range(1, len(rows) + 1), rows, strict=True))
+    for at, column in enumerate(cells.columns):
+        is_quoted = pa.array((by_line[line][at : at + 1] == ['"'] for line in cells.rows), "bool")
+        column.texts = pc.if_else(is_quoted, column.texts.fill_null(""), column.texts)
 
 
 def _has_row_names(rows: list[list[str]], header: Header, text: str, dialect: Dialect) -> bool:
@@ -228,6 +257,7 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     if not _is_regular(columns, rows[header.start : header.end], body):
         return None
     describe(header, names, [*rows, *last], footer, reading)
+    note_empty_strings(file, options, reading)
     cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
@@ -285,13 +315,13 @@ def _parse(
     )
     try:
         columns = _columns(
-            file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal, reading
+            file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal, options, reading
         )
     except pa.ArrowInvalid as error:
         if "conversion error to" not in str(error) or "UTF8" in str(error):
             raise
         # a cell that the sample did not show
-        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal, reading)
+        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal, options, reading)
     reading.rules |= rules
     return columns
 
@@ -312,6 +342,7 @@ def _columns(
     types: dict[str, Any],
     parsing: Any,
     decimal: str,
+    options: Options,
     reading: Reading,
 ) -> list[Any]:
     """Read the columns in given types; numbers are read as strings to detect leading zeros.
@@ -327,6 +358,7 @@ def _columns(
         column_types={name: _DIGITS if kind in readers else kind for name, kind in types.items()},
         null_values=[""],
         strings_can_be_null=True,
+        quoted_strings_can_be_null=not options.keeps_types,
     )
     naming = csv.ReadOptions(column_names=[*types], use_threads=len(spans) == 1)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import PurePath
 from typing import Any
 from urllib.parse import quote, unquote
@@ -29,19 +29,19 @@ def is_partitioned(relative: str) -> bool:
     return all(map(_PARTITION.fullmatch, PurePath(relative).parts[:-1]))
 
 
-def partition_values(relatives: Sequence[str]) -> list[Constants]:
-    """Return the values in the folders of each relative path; a column has one type in all."""
+def partition_values(relatives: Sequence[str], others: Iterable[str] = ()) -> list[Constants]:
+    """Return the values in the folders of each relative path, in types that fit `others` too."""
     rows = [
         {
             unquote(match[1]): None if match[2] == NULL else unquote(match[2])
             for match in map(_PARTITION.fullmatch, PurePath(path).parts[:-1])
             if match
         }
-        for path in relatives
+        for path in (*relatives, *others)
     ]
-    names = dict.fromkeys(name for row in rows for name in row)
+    names = dict.fromkeys(name for row in rows[: len(relatives)] for name in row)
     columns = {name: typed_values([row.get(name) for row in rows]) for name in names}
-    return [tuple((name, columns[name][at]) for name in names) for at in range(len(rows))]
+    return [tuple((name, columns[name][at]) for name in names) for at in range(len(relatives))]
 
 
 def typed_values(texts: Sequence[str | None]) -> Any:

@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.nodes._formats.grid import cells_of
 from vgd_kernel.features.tables.nodes._formats.layout import find_header
 from vgd_kernel.features.tables.nodes._formats.numbers import rounded_cell
 from vgd_kernel.features.tables.nodes._formats.options import (
+    KEEP_TYPES,
     Options,
     Reading,
     TableError,
@@ -112,7 +113,7 @@ def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
         lines = dict(_lines(text, real, options, reading))
         if not lines:
             raise TableError("no line contains a JSON object; expected one object per line.")
-        return _of_objects(list(lines.values()), list(lines), options)
+        return _of_objects(list(lines.values()), list(lines), options, reading)
     except (RecursionError, ValueError) as error:  # a number of thousands of digits
         raise TableError(
             f"it is too deeply nested or too long ({error}); expected {_SHAPES}."
@@ -157,7 +158,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     if not isinstance(value, list):
         raise TableError(f"it contains {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
     if all(isinstance(row, dict) for row in value):
-        return _of_objects(value, range(1, len(value) + 1), options)
+        return _of_objects(value, range(1, len(value) + 1), options, reading)
     reading.irregularity = "its rows are lists"
     if all(isinstance(row, list) for row in value):
         rows = [["" if cell is None else cell for cell in row] for row in value]
@@ -222,11 +223,16 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
     return [value]
 
 
-def _of_objects(rows: list[dict[str, Any]], numbers: Sequence[int], options: Options) -> Cells:
+def _of_objects(
+    rows: list[dict[str, Any]], numbers: Sequence[int], options: Options, reading: Reading
+) -> Cells:
     flat = [
         flat_row(row) if dict in map(type, row.values()) and not options.keeps_types else row
         for row in rows
     ]
+    nested = (row for row, own in zip(rows, flat, strict=True) if own is not row)
+    if names := [*dict.fromkeys(x for row in nested for x in row if type(row[x]) is dict)]:
+        reading.notes.append(f"Objects in {listed(names)} were flattened; {KEEP_TYPES} keeps them.")
     keys = list(dict.fromkeys(key for row in flat for key in row))
     objects = {key[:at] for key in keys for at, mark in enumerate(key) if mark == "."}
     keys = [x for x in keys if x not in objects or any(row.get(x) is not None for row in flat)]

@@ -158,11 +158,22 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
     warnings += (_DELTA_LAKE,) * (base / "_delta_log").is_dir()
-    described = _described([relative_path(name, base) for name in names])
+    leaves = (x for x in {Path(name).parent for name in names} if "=" in x.name)
+    roots = {next(x for x in leaf.parents if "=" not in x.name) for leaf in leaves}
+    unread = (x for root in roots - {path} for x in _partition_paths(root, guard))
+    described = _described([relative_path(name, base) for name in names], unread)
     return [
         Source(label, Path(name), name, constants, warnings=warnings)
         for name, (label, constants) in zip(names, described, strict=True)
     ]
+
+
+def _partition_paths(folder: Path, guard: Guard) -> Iterator[str]:
+    """Yield a path in each partition, so that a key's type is the same whichever are read."""
+    for each in folder.glob("*=*/") if guard.allows_path(folder) else ():
+        if guard.allows_path(each) and any(each.glob("*")):
+            yield f"{each.name}/file"
+            yield from () if each.is_symlink() else _partition_paths(each, guard)
 
 
 def partition_files(folder: Path, guard: Guard) -> Iterator[Path]:
@@ -189,9 +200,10 @@ def _folder_tables(
     )
 
 
-def _described(relatives: list[str]) -> list[tuple[str, Constants]]:
+def _described(relatives: list[str], others: Iterable[str] = ()) -> list[tuple[str, Constants]]:
     """Return the name and partition of files; names have folders if they need them to differ."""
-    names, partitions = [PurePath(each).name for each in relatives], partition_values(relatives)
+    names = [PurePath(each).name for each in relatives]
+    partitions = partition_values(relatives, others if "=" in "".join(relatives) else ())
     if any(partitions) or len(set(names)) < len(names):
         names = [PurePath(each).as_posix() for each in relatives]
     return list(zip(names, partitions, strict=True))

@@ -64,6 +64,7 @@ from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.model.security.guard import Guard
+from vgd_kernel.model.values.table_values import json_losses
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 
@@ -175,7 +176,18 @@ def write(
         sqlite3.Error,
     ) as error:
         reason = getattr(error, "strerror", None) or error
+        if isinstance(error, pa.ArrowNotImplementedError) and style.format == "parquet":
+            reason = next(_beyond_parquet(frame), reason)
         raise TableError(f"Could not write {shown}: {reason}.") from error
+
+
+def _beyond_parquet(frame: pd.DataFrame) -> Iterator[str]:
+    """Yield what to say about each column whose type Parquet refuses."""
+    for name in frame:
+        try:
+            write_arrow(frame[[name]], pa.BufferOutputStream(), "parquet")
+        except pa.ArrowNotImplementedError:
+            yield f"Parquet has no type for column {quoted(name)}. Convert it to text"
 
 
 def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
@@ -192,6 +204,8 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
         elif format == "excel" and _has_microseconds(column):
             yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
+        elif format in ("json", "jsonl") and strings.is_nested(column):
+            yield from json_losses(name, pa.array(column))
         elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
             yield (
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
@@ -200,7 +214,9 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
 
 
 def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | None]]:
-    """Yield each column with "" and with None if it has them, in formats that write both alike."""
+    """Yield each column with "", "NaN" and None if it has them, where they are written alike."""
+    for name, column in frame.items() if format not in ("parquet", "feather") else ():
+        yield from [(str(name), "NaN")] * (arrow_columns.stored_nans(column) is not None)
     for name, column in frame.items() if format in ("csv", "excel") else ():
         if column.dtype.kind in "OU" and kind_of(column) == "text":
             yield from [(str(name), None)] * column.hasnans
@@ -210,11 +226,13 @@ def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | Non
 
 
 def merged_blanks(cells: set[tuple[str, str | None]]) -> list[str]:
-    """Return the warning about the columns that have both kinds of `blanks`."""
+    """Return the warnings about the columns whose `blanks` cannot be told apart."""
     names = sorted(name for name, cell in cells if cell is None and (name, "") in cells)
     advice = "To keep them apart, fill the empty cells in a formula, or use Parquet."
     text = f"Empty strings and empty cells in {listed(names)} were written alike. {advice}"
-    return [text] if names else []
+    nans = sorted(name for name, cell in cells if cell == "NaN")
+    as_empty = f"NaN in {listed(nans)} was written as an empty cell. To keep it, use Parquet."
+    return [text] * bool(names) + [as_empty] * bool(nans)
 
 
 def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:

@@ -93,6 +93,8 @@ def plain_keys(data: Any) -> Any:
     """Return a column or table with Arrow's lists, structs and UUIDs as text, for grouping."""
     if isinstance(data, pd.DataFrame):
         return pd.DataFrame({name: plain_keys(each) for name, each in data.items()}, copy=False)
+    if data.dtype == "float16":  # which pandas cannot index
+        return data.astype("float32")
     return spell_cells(data) if is_nested(data) or "arrow.uuid" in data.dtype.name else data
 
 
@@ -135,12 +137,31 @@ def split_rows(table: Any, name: str, cells: Any, separator: str = "") -> Any:
     return rows
 
 
+def split_fields(table: Any, name: str, prefix: str) -> Any:
+    """Add a column for each field of objects; their own is removed if it has the prefix's name."""
+    import pyarrow as pa
+
+    if table[name].dtype.name.startswith("struct"):
+        fields = from_arrow(pa.table({prefix: pa.array(table[name])}).flatten())
+    else:
+        cells = table[name].to_numpy(object, na_value=None)
+        if not all(cell is None or isinstance(cell, dict) for cell in cells):
+            raise ValueError(f'column "{name}" has other values than objects')
+        keys = dict.fromkeys(key for cell in cells for key in cell or ())
+        fields = make_table({f"{prefix}.{k}": [(x or {}).get(k) for x in cells] for k in keys})
+    if taken := [*table.columns.intersection(fields.columns)]:
+        raise ValueError(f'there already is a column "{taken[0]}"')
+    table = table.drop(columns=name) if name == prefix else table
+    return table.assign(**{key: each.set_axis(table.index) for key, each in fields.items()})
+
+
 __all__ = (
     "as_strings",
     "is_nested",
     "is_strings",
     "plain_keys",
     "spell_cells",
+    "split_fields",
     "split_rows",
     "text_is_object",
 )

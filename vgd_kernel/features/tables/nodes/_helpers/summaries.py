@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.nodes._helpers.decimals import (
     decimal_floats,
     is_arrow_decimal,
 )
-from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
+from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, nan_as_empty
 from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
 from vgd_kernel.features.tables.nodes._helpers.times import day_spans
 
@@ -125,6 +125,8 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
             rows = np.zeros(len(result), "int64")
             rows[codes] = np.arange(len(codes))
             result[key] = table[key].array.take(rows)
+        for key in (x for x in keys if table[x].dtype.kind == "f"):  # never -0.0 or a file's NaN
+            result[key] = nan_as_empty(result[key] + 0.0).astype(table[key].dtype)
     groups: Any = pd.Categorical.from_codes(codes, result.index)
     for name, (source, function, *arguments) in columns.items():
         values = pd.Series(codes) if function == "size" else table[source]

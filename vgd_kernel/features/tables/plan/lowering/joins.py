@@ -96,7 +96,7 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
 
 def _cross_join(left: Query, right: Query) -> Query:
     def operation(first: pl.LazyFrame, second: pl.LazyFrame) -> pl.LazyFrame:
-        return first.join(visible(second), how="cross", maintain_order="left_right")
+        return first.join(second.drop(f"^{HIDDEN}.*$"), how="cross", maintain_order="left_right")
 
     def measure(_: pl.LazyFrame, *frames: pl.LazyFrame) -> pl.LazyFrame:
         sizes = (each.select(pl.len().alias(str(at))) for at, each in enumerate(frames))

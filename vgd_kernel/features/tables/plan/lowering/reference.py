@@ -43,9 +43,8 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
         raise NotLowered("Converting a column's type depends on all of its values.") from None
 
 
-def code_of(step: TableStep, probe: pd.DataFrame, warnings: list[str] | None = None) -> list[str]:
+def code_of(step: TableStep, table: Table) -> list[str]:
     """Return the pandas expressions that a step writes, each for the whole next table."""
-    table = Table(TABLE, probe, [] if warnings is None else warnings)
     lines = step.statements([table], TABLE).lines
     if lines and lines[0].startswith(f"{TABLE}_objects"):
         raise NotLowered("Only pandas can do this with columns of these types.")

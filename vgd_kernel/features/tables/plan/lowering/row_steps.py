@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, make
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator
 from vgd_kernel.features.tables.plan.lowering.ordering import may_be_number
 from vgd_kernel.features.tables.plan.lowering.query import (
+    HIDDEN,
     Check,
     Evidence,
     NotLowered,
@@ -37,18 +38,29 @@ from vgd_kernel.model.python.syntax import parse_python
 def lower_code(step: TableStep, source: Query) -> Query:
     """Return the query for a step whose code does not depend on the rows."""
     query, probe = source, parsable(step, source.sample)
-    lines = code_of(step, probe, warnings := list[str]())
+    lines = code_of(step, reference := Table(TABLE, probe))
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
+    for condition, warning in reference.conditions.items():
+        query = _warning_if(condition, warning, query, probe)
     for at, line in enumerate(lines):
         if at:
             result = evaluate(lines[at - 1], {TABLE: probe})
             probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
         query = translate(line, query, probe)
-    if warnings and (warnings := step.apply(source.sample.head(0))[1]):  # whatever the rows are
+    if reference.warnings and (warnings := step.apply(source.sample.head(0))[1]):  # for any rows
         check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings)
         query = Query(lambda table: table, [query], checks=[check])
     return query
+
+
+def _warning_if(condition: str, warning: str, source: Query, probe: pd.DataFrame) -> Query:
+    """Return a query that passes a table through, and checks `Table.warn_if` on it."""
+    translator = Translator(probe)
+    count = translator.parse(condition).exact.sum()
+    check = Check(lambda _, table: table.select(n=count), lambda x: [warning][: x.counts["n"]])
+    translator.checks.append(check)
+    return translator.query(lambda table: table, source)
 
 
 def _finding_gaps(step: TableStep, source: Query, code: str) -> Query:
@@ -167,11 +179,14 @@ def _select(source: Query, names: list[str]) -> Query:
 def _distinct(source: Query, probe: pd.DataFrame, subset: list[str] | None, keep: Any) -> Query:
     names = subset or list(probe.columns)
     keys = [cells(probe, name) for name in names]
+    compared = [f"{HIDDEN}key {x}" if probe[x].dtype.kind == "f" else x for x in names]
+    floats = {name: key for name, key in zip(compared, keys, strict=True) if name not in names}
 
     def operation(table: pl.LazyFrame) -> pl.LazyFrame:
         if keep == "duplicates":
             return table.filter(pl.len().over(keys) > 1)
-        return table.with_columns(keys).unique(names, keep=keep or "none", maintain_order=True)
+        table = table.with_columns(**floats)  # the columns themselves keep their NaNs
+        return table.unique(compared, keep=keep or "none", maintain_order=True).drop(*floats)
 
     return Query(operation, [source], "keys", [keys], frozenset(names))
 

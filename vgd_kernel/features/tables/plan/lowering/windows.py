@@ -9,6 +9,7 @@ from typing import Any
 
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, unsupported
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator, refuse_infinite
@@ -16,7 +17,7 @@ from vgd_kernel.features.tables.plan.lowering.floats import divide, drop_noise, 
 from vgd_kernel.features.tables.plan.lowering.grouping import fitted_sums
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, sort_key, with_text_ranks
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query
-from vgd_kernel.features.tables.plan.lowering.reference import code_of, named_arguments
+from vgd_kernel.features.tables.plan.lowering.reference import TABLE, code_of, named_arguments
 from vgd_kernel.features.tables.plan.lowering.terms import Term
 from vgd_kernel.model.python.syntax import parse_python
 
@@ -32,7 +33,7 @@ _ROW = f"{HIDDEN}row"
 
 def lower_window(step: Window, source: Query) -> Query:
     """Return the query for "window"."""
-    probe, lines = source.sample, code_of(step, source.sample)
+    probe, lines = source.sample, code_of(step, Table(TABLE, source.sample))
     if not lines:
         return source
     order = [(key.column, key.order == "descending") for key in step.order if key.column]

@@ -1,0 +1,167 @@
+"""A value keeps its meaning across files and executors, or a message names its column."""
+
+import datetime
+import math
+from decimal import Decimal
+from pathlib import Path
+
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+
+from vgd_kernel import Flow
+from vgd_kernel.equipment import runtime_services
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes._planning import Planner
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.plan.planner import LazyPlanner
+from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.features.tables.settings import TableSettings
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.values.table_values import type_name
+
+pytestmark = pytest.mark.integration
+
+FLOATS = [-0.0, math.nan, None, 0.0]
+ITEMS = pa.table({"items": [[{"sku": "a", "n": 2**60 + 1}, {"sku": "b", "n": None}], []]})
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture(params=[False, True])
+def is_streamed(request, monkeypatch):
+    planner = LazyPlanner(TableSettings(table_lazy_rows=int(request.param)))
+    monkeypatch.setitem(runtime_services(), Planner, planner)
+    return request.param
+
+
+def outcome(node, name="out.parquet"):
+    """Return the table that a node's flow writes, and the log."""
+    with node.write_table(name).flow.run() as run:
+        assert run.wait(60)
+    assert not [line.text for line in run.logs() if line.level == "error"]
+    return to_arrow(read_table(name, Options()).frame), "\n".join(x.text for x in run.logs())
+
+
+def floats(kind="f8"):
+    cells = pa.array(FLOATS, "f4").cast(kind)
+    parquet.write_table(pa.table({"id": range(4), "x": cells}), "in.parquet")
+    return Flow().read_table("in.parquet")
+
+
+def save(frame, name):
+    return write(frame, name, Style(), LocalPublishing(), Options())
+
+
+def test_compared_renamed_and_joined_columns_keep_nan(is_streamed):
+    table = floats()
+    pairs = table.filter_rows("id = 0")
+    for node, name in (
+        (floats().unique_rows("id", "x"), "x"),
+        (floats().select_columns(renames=[{"column": "x", "to": "y"}]), "y"),
+        (pairs.join_tables(table, how="cross").select_columns("x_2"), "x_2"),
+    ):
+        assert repr(outcome(node)[0][name].to_pylist()) == repr(FLOATS), name
+
+
+@pytest.mark.parametrize("kind", ["f2", "f4", "f8"])
+def test_a_float_key_does_not_depend_on_the_first_row_of_its_group(is_streamed, kind):
+    groups = outcome(floats(kind).group_rows(by=["x"]))[0]
+    assert groups["x"].type == pa.type_for_alias(kind)
+    assert repr(groups["x"].cast("f8").to_pylist()) == "[0.0, None]"
+
+
+def test_half_precision_keys_can_be_joined():
+    table = floats("f2").filter_rows("id = 3")
+    assert len(outcome(table.join_tables(table.select_columns(), on="x"))[0]) == 1
+
+
+def test_a_format_without_nan_gives_a_warning(is_streamed):
+    assert 'NaN in "x" was written as an empty cell' in outcome(floats(), "out.csv")[1]
+
+
+def test_json_names_the_nested_types_that_it_lacks():
+    table = pa.table({
+        "map": pa.array([[("a", 1)]], pa.map_(pa.string(), pa.int64())),
+        "line": [[{"net": Decimal("1.5"), "due": datetime.date(2024, 1, 1)}]],
+        "plain": [{"a": [1.5], "b": "x", "c": None}],
+    })  # fmt: skip
+    pairs, line = save(from_arrow(table), "o.jsonl")
+    assert '"map" was written as JSON, with maps as lists of pairs' in pairs
+    assert all(word in line for word in ('"line"', "decimal", "date32"))
+
+
+@pytest.mark.parametrize("cell", [pa.MonthDayNano([1, 0, 0]), {}])
+def test_a_type_that_parquet_lacks_is_refused_with_its_column(cell):
+    with pytest.raises(TableError, match='no type for column "odd"'):
+        save(pa.table({"n": [1], "odd": [cell]}).to_pandas(), "o.parquet")
+
+
+@pytest.mark.parametrize("path", ["t/*/m=1*/*.parquet", "t/y=2/*/*.parquet", "t/y=2", "t"])
+def test_a_partition_key_has_one_type_whichever_folders_are_read(is_streamed, path):
+    for partition in ("y=1/m=01", "y=2/m=10"):
+        Path("t", partition).mkdir(parents=True)
+        parquet.write_table(pa.table({"v": [1, 2]}), f"t/{partition}/0.parquet")
+    assert outcome(Flow().read_table(path))[0]["m"][-1].as_py() == "10"
+
+
+@pytest.mark.parametrize("test", ["between", "not between"])
+def test_between_warns_if_midnight_cuts_off_a_day(is_streamed, test):
+    def result(at, **fields):
+        Path("t.csv").write_text("id,at,due\n" + f"1,{at},2024-01-31\n" * 9)
+        table = Flow().read_table("t.csv", **fields)
+        rows, log = outcome(table.filter_rows(f"at {test} '2024-01-01' and due"))
+        assert "memory" not in log
+        return bool(len(rows)) == (test == "between"), 'midnight for "due"' in log
+
+    assert result("2024-01-31 15:00") == (False, True)
+    assert result("2024-01-31 15:00", types={"due": "day"}) == (True, False)
+    assert result("2024-02-01 15:00") == (False, False)
+
+
+@pytest.mark.parametrize("rows", [1, 30_000])
+def test_a_quoted_empty_string_is_logged_or_kept(is_streamed, rows):
+    filler = "1,word,2\n" * rows
+    Path("t.csv").write_text(f'n,s,k\n{filler}2,"",""\n3,,\n4,"a,"""" b",5\n{filler}')
+    table, log = outcome(Flow().read_table("t.csv"))
+    assert table["s"][rows : rows + 2].to_pylist() == [None, None]
+    assert log.count('Each "" was read as an empty cell') == 1
+    table, log = outcome(Flow().read_table("t.csv", keep_types=True, types={"k": "number"}))
+    assert table["s"][rows : rows + 3].to_pylist() == ["", None, 'a,"" b']
+    assert table["k"][rows : rows + 3].to_pylist() == [None, None, 5]
+    assert "empty" not in log
+
+
+def test_quotes_in_the_header_or_around_a_cell_are_not_logged():
+    assert not read_table(b'"","s"\n"1","a ""b"""\n"2",\n', Options()).notes
+
+
+def test_flattened_objects_are_logged():
+    (note,) = read_table(b'[{"n": 1, "o": {"a": 1}}]', Options()).notes
+    assert 'Objects in "o" were flattened' in note
+
+
+@pytest.mark.parametrize("frame", [from_arrow(ITEMS), pd.DataFrame(ITEMS.to_pydict())])
+def test_the_fields_of_split_objects_become_columns(frame):
+    rows = DatesAndTexts(column="items", action="rows").apply(frame)[0]
+    step = DatesAndTexts(column="items", action="columns")
+    assert to_arrow(step.apply(rows[::-1])[0]).to_pydict() == {
+        "items.sku": [None, "b", "a"],
+        "items.n": [None, None, 2**60 + 1],
+    }
+    for wrong in (frame, rows.assign(**{"items.n": 1})):
+        with pytest.raises(ExpressionError, match='column "items'):
+            step.apply(wrong)
+
+
+def test_nested_columns_are_not_called_text():
+    frame = from_arrow(pa.table({"a": [{"n": 1}], "b": [[1]], "c": ["x"]}))
+    for table in (frame, as_objects(frame)):
+        assert [type_name(table[name]) for name in table] == ["object", "list", "text"]
