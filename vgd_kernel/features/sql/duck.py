@@ -87,7 +87,7 @@ class DuckDriver:
     ) -> None:
         self._database, self._functions, self._is_late = database, functions, is_late
         self._registered: list[str] = []
-        self._loaded: set[str] = set()
+        self._loaded: dict[str, dict[str, str]] = {}
         self._own_zone: tuple[str, ...] = ()
         self._kinds: dict[str, str] = {}
         self._targets = lru_cache(64)(self._find_targets)
@@ -175,7 +175,7 @@ class DuckDriver:
         if statement.verb == "create":
             text = _VEC0.sub(r"CREATE TABLE \1", text, count=1)  # arrays need no extension here
         kind = self._kind(text, statement.verb)
-        by_key = dict(zip(statement.keys, values, strict=True))
+        arguments, by_key = values, dict(zip(statement.keys, values, strict=True))
         values = [x.tolist() if hasattr(x, "tolist") else x for x in by_key.values()]
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
@@ -194,8 +194,12 @@ class DuckDriver:
                 declared[at] = "MONTHS"
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
-                return Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
-            return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
+                fetched = Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
+            else:
+                fetched = Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
+            if fetched.changed:
+                fetched.warnings.update(self._nested_changes(statement, arguments))
+            return fetched
         return Fetched(columns, rows, declared=declared)
 
     def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
@@ -211,13 +215,13 @@ class DuckDriver:
                         keys[at], row[at] = f"${at}", as_json(value)
         return replace(statement, keys=tuple(keys)), converted
 
-    def _find_targets(self, statement: Statement) -> dict[str, str]:
-        """Return the type of the column that stores each placeholder, by $ and its position."""
+    def _find_targets(self, statement: Statement, incoming: Sequence[str] = ()) -> dict[str, str]:
+        """Return the type that stores each incoming column, and each placeholder ($0, $1, …)."""
         tables: dict[str, dict[str, str]] = {}
         for table, name, type in self.columns():
             tables.setdefault(table.lower().rpartition(".")[2], {})[name.lower()] = type
         text = statement.with_marks(f"${at} " for at in range(len(statement.keys)))
-        return dict(inserted_names(text, "duckdb", tables, ()))
+        return dict(inserted_names(text, "duckdb", tables, incoming))
 
     def execute_many(self, statement: Statement, rows: Rows) -> int | None:
         rows = self._for_columns(statement, rows)[1]
@@ -245,7 +249,7 @@ class DuckDriver:
     def load(self, table: Incoming) -> None:
         """See `Driver`; the data is not copied."""
         self._connection.register(table.name, table.data)
-        self._loaded.add(table.name)
+        self._loaded[table.name] = table.columns
 
     @contextlib.contextmanager
     def in_zone(self, zone: str) -> Iterator[None]:
@@ -261,7 +265,7 @@ class DuckDriver:
             self._own_zone = ()
 
     def unload(self, name: str) -> None:
-        self._loaded.discard(name)
+        self._loaded.pop(name, None)
         self._connection.unregister(name)
 
     def write(self, target: str, table: Incoming, create: str) -> list[str]:
@@ -282,15 +286,37 @@ class DuckDriver:
             self.load(Incoming(SOURCE, {}, data))
         self._connection.execute(f"INSERT INTO {target} ({table.names}) FROM {SOURCE}")
         warnings = [SHARED_KEYS.format(name) for name in table.uneven if name not in as_text]
-        incoming = self._connection.sql(f"FROM {SOURCE} SELECT {table.names}").types
-        for (name, type), own in zip(types.items(), map(str, incoming), strict=True):
-            harmless = ("JSON", "VARCHAR", own, own.replace('"NULL"', "INTEGER"))
-            is_numbers = NUMERIC.match(type) and type.endswith("[]")  # `losses` checks each value
-            is_nested = table.columns[name] == "JSON" and own != '"NULL"[]'
-            if is_nested and type not in harmless and not is_numbers:
-                warnings.append(_CONVERTED.format(name, type, own))
+        for name in (name for name, own in table.columns.items() if own == "JSON"):
+            warnings += self._changes(name, types[name], f"FROM {SOURCE} SELECT {quoted(name)}")
         self.unload(SOURCE)
         return warnings
+
+    def _changes(self, name: str, type: str, query: str, *values: Any) -> list[str]:
+        """Warn unless the nested values of a query come back equal from a stored type."""
+        if type in ("", "JSON", "VARCHAR") or (NUMERIC.match(type) and type.endswith("[]")):
+            return []  # `losses` checks numbers, and allows for binary noise
+        cells, run = f"FROM ({query}) cells(cell) SELECT", self._connection.execute
+        own = next((x for (x,) in run(f"{cells} typeof(cell) LIMIT 1", values).fetchall()), type)
+        back = f"TRY(cast_to_type(cell::{type}, cell))"
+        differs = f"{cells} 1 WHERE {back} IS DISTINCT FROM cell LIMIT 1"
+        with contextlib.suppress(duckdb.BinderException):  # there is no way back
+            if own == type or not run(differs, values).fetchall():
+                return []
+        return [_CONVERTED.format(name, type, own)]
+
+    def _nested_changes(self, statement: Statement, values: Sequence[Any]) -> Iterator[str]:
+        """Yield `_changes` for the columns and placeholders that a statement has stored."""
+        for at, value in enumerate(values):
+            if isinstance(value, list | tuple | dict):
+                type, name = self._targets(statement).get(f"${at}", ""), str(statement.keys[at])
+                yield from self._changes(name, type, "SELECT $1", value) if "(" in type else ()
+        for table, columns in self._loaded.items():
+            nested = {name.lower(): name for name, own in columns.items() if own == "JSON"}
+            names = tuple(map(str.lower, columns))
+            for key, type in self._targets(statement, names).items() if nested else ():
+                if column := nested.get(key):
+                    query = f"FROM {quoted(table)} SELECT {quoted(column)}"
+                    yield from self._changes(column, type, query)
 
     def _refuse_rounding(self, table: Incoming, types: dict[str, str]) -> None:
         """Raise if a column, which an earlier table may have created, has too few decimals."""

@@ -14,13 +14,12 @@ from vgd_kernel.features.sql.model import Arguments, Database, SqlError
 from vgd_kernel.features.sql.results import fits_float, plain
 from vgd_kernel.features.sql.statements import Script, scalar
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.model.values.table_values import json_losses, native_value
 
 _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",
     "double": "DOUBLE PRECISION", "date": "DATE", "timestamp": "TIMESTAMP", "time": "TIME",
     "duration": "INTERVAL", "binary": "BYTEA", "large_binary": "BYTEA",
-    "halffloat": "DOUBLE PRECISION",
 }  # fmt: skip
 """Maps prefixes of Arrow type names to SQL types; the first match wins."""
 
@@ -46,6 +45,7 @@ class Incoming(NamedTuple):
             table with its name takes precedence.
         mentions: For a server, `Script.names` of the script that reads it.
         uneven: For DuckDB, the JSON of the columns whose objects have different keys.
+        losses: For other engines, warnings about nested types that JSON does not have.
     """
 
     name: str
@@ -55,6 +55,7 @@ class Incoming(NamedTuple):
     zones: Sequence[str] = ()
     mentions: Collection[str] = ()
     uneven: Mapping[str, list[str | None]] = {}
+    losses: Sequence[str] = ()
 
     def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
@@ -211,7 +212,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         if not is_optional:
             raise
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
-    return Incoming(name, columns, list(zip(*cells, strict=True)), is_optional, zones)
+    losses = [text for x, array in arrays.items() for text in json_losses(x, array)]
+    return Incoming(name, columns, [*zip(*cells, strict=True)], is_optional, zones, losses=losses)
 
 
 def _objects(table: Any, column: str) -> list[Any]:
@@ -269,6 +271,8 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
             array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
         if pyarrow.types.is_dictionary(array.type):
             array = array.cast(array.type.value_type)
+        if array.type == pyarrow.float16():  # no database has it
+            array = array.cast(pyarrow.float32())
         if re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):
             zone = getattr(array.type, "tz", None)  # DuckDB would scale the filler of a NULL too
             array = array.cast(pyarrow.timestamp("us", zone) if zone else pyarrow.duration("us"))
@@ -302,6 +306,8 @@ def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
     cells: list[Any] = array.to_pylist()
     if type == "JSON":
         return _as_json_cells(cells)
+    if dialect == "mysql" and "DOUBLE" in type and {*cells} & {float("inf"), float("-inf")}:
+        raise SqlError(f'Column "{column}" has infinity, which MySQL cannot store. Replace it.')
     is_native = dialect != "sqlite" and "arrow.uuid" not in str(array.type)
     if is_native or type in ("BIGINT", "BOOLEAN", "DOUBLE PRECISION"):
         return cells

@@ -349,7 +349,7 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
     kinds, has_nulls = set(map(type, present)), len(present) < len(cells)
     dtype: Any = None
     if not kinds <= _NATIVE_TYPES:
-        are_decimals = (type(item) is Decimal and item.is_finite() for item in _items(cells))
+        are_decimals = (type(item) is Decimal and not item.is_infinite() for item in _items(cells))
         cells = cells if exact_decimals and all(are_decimals) else list(map(plain, cells))
     elif kinds == {Decimal}:
         is_whole = all(cell.as_tuple().exponent == 0 for cell in present)  # as sums of integers are

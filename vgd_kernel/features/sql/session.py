@@ -382,6 +382,7 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
+        fetched.warnings.update(*(each.losses for each in message.tables if fetched.changed))
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)

@@ -168,3 +168,44 @@ def test_arrays_of_decimals_keep_their_digits_or_get_a_warning(output, is_exact)
     names = [warning.split('"')[1] for warning in result.warnings]
     assert names == ["long"] * (not is_kept) + ["one"] * (output == "rows")
     assert pd.DataFrame(result.rows)["long"][1] == [[None, LONG if is_kept else float(LONG)]]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "sql", ["SELECT * FROM payload", "BY NAME FROM payload RETURNING id", "VALUES (:id, :item)"]
+)
+def test_statements_warn_of_the_nested_values_that_they_change(stack, sql):
+    setup = "CREATE TABLE t (id INT, item STRUCT(kg INT, tags TEXT[]))"
+    desk = Desk(stack, engine="duckdb", setup=setup)
+    for item, count in (
+        ({"kg": 2.0, "tags": []}, 0),
+        ({"kg": None}, 0),
+        ({"kg": 2.6}, 1),
+        ({"kg": "007"}, 1),
+        ({"kg": 2, "coupon": "X"}, 1),
+    ):
+        with desk.start(f"INSERT INTO t {sql}") as live:
+            assert "error" not in call(live, payload=[{"id": 1, "item": item}])
+            assert ['"item" is stored as' in line.text for line in live.logs()] == [True] * count
+
+
+def test_nan_does_not_turn_an_array_of_decimals_into_floats():
+    database = Database(engine="duckdb", output="dataframe", exact_decimals=True)
+    result = Fetched(["a"], [([LONG, Decimal("NaN")],)]).result(database)
+    assert to_arrow(result.rows)["a"].to_pylist() == [[LONG, None]]
+
+
+@pytest.mark.integration
+def test_postgresql_names_the_nested_types_that_json_lacks(stack, url):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    live = desk.start("", table=f"{desk.table}_maps")
+    call(live, payload=pa.table({"m": pa.array([[("a", 1)]], pa.map_(pa.string(), pa.int8()))}))
+    [line] = live.logs()
+    assert '"m" was written as JSON, with maps as lists of pairs' in line.text
+
+
+@pytest.mark.integration
+def test_sqlite_stores_large_integers_without_a_warning(stack):
+    live = Desk(stack, engine="sqlite").start("", table="ids")
+    call(live, payload=pd.DataFrame({"n": pd.array([2**53 + 1, 1 - 2**63, None])}))
+    assert not [line.text for line in live.logs()]
