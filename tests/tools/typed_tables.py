@@ -1,7 +1,9 @@
 """Seeded random tables of declared types, and the check that they survive being stored."""
 
 import datetime
+import math
 import random
+import uuid
 from decimal import Decimal
 from zoneinfo import ZoneInfo
 
@@ -42,6 +44,23 @@ COLUMNS = {
     "blob": (pa.binary(), [b"a", b"\xff\x00"]),
     "ids": (pa.list_(pa.int64()), [[2**60 + 1, None], []]),
     "ref": (pa.struct({"id": pa.int64()}), [{"id": 2**60 + 1}, {"id": None}]),
+    "extreme": (pa.float64(), [math.inf, -math.inf, -0.0, 1.5, 5e-324, 1.7976931348623157e308]),
+    "undefined": (pa.float64(), [math.nan, 2.5]),
+    "half": (pa.float16(), [np.float16(0.5), np.float16(2048)]),
+    "byte": (pa.uint8(), [255, 0]),
+    "address": (pa.uint32(), [2**32 - 1, 1]),
+    "alarm": (pa.time32("ms"), [datetime.time(7, 30, 0, 250_000)]),
+    "lag": (pa.duration("ms"), [datetime.timedelta(-2, 5.5), datetime.timedelta(days=400)]),
+    "key": (pa.uuid(), [uuid.UUID(int=1).bytes, uuid.UUID(int=2**127 + 255).bytes]),
+    "grade": (pa.dictionary(pa.int8(), pa.string(), ordered=True), ["low", "high"]),
+    "stock": (pa.map_(pa.string(), pa.int64()), [[("a", 2**60 + 1), ("b", None)], [("c", 1)], []]),
+    "names": (pa.map_(pa.int32(), pa.string()), [[(1, "a")], [(2, "b"), (3, None)]]),
+    "prices": (pa.list_(pa.decimal128(20, 2)), [[Decimal("12345678901234567.89"), None], []]),
+    "readings": (pa.list_(pa.float64()), [[1.5, math.inf], [math.nan]]),
+    "line": (
+        pa.struct({"net": pa.decimal128(9, 2), "due": pa.date32()}),
+        [{"net": Decimal("1.50"), "due": datetime.date(2024, 2, 29)}],
+    ),
 }
 
 
@@ -58,7 +77,7 @@ def typed_table(seed, without=()):
 
 def comparable(cell):
     """Return a cell's value apart from its representation; a time includes its UTC offset."""
-    if isinstance(cell, list | np.ndarray):
+    if isinstance(cell, list | tuple | np.ndarray):
         return [comparable(item) for item in cell]
     if isinstance(cell, dict):
         return {key: comparable(item) for key, item in cell.items()}
@@ -79,7 +98,9 @@ def changed_columns(table, frame, warnings, names=None):
     for name in table.column_names if names is None else names:
         before = comparable(table[name].to_pylist())
         after = comparable(frame[name].tolist()) if name in frame else None
-        if name in ("hash", "clock") and after:  # most formats have only text for these
+        if (
+            name in ("hash", "clock", "alarm", "key") and after
+        ):  # most formats have only text for these
             before, after = ([x if x is None else str(x) for x in each] for each in (before, after))
         if name in ("days", "moments") and after:  # JSON has only text for their items
             after = [

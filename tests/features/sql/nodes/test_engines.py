@@ -1444,9 +1444,16 @@ def test_random_typed_tables_come_back_equal_or_with_a_warning(desk, seeds):
     changes = {}
     for seed in seeds:
         table = typed_table(seed)
-        frame, remarks = stored_and_read(desk, f"typed{seed}", as_objects(from_arrow(table)))
+        remarks = []
+        for part in (table[:1], table[1:]) if seed % 2 and len(table) > 1 else [table]:
+            frame, own = stored_and_read(desk, f"typed{seed}", as_objects(from_arrow(part)))
+            remarks += own
+            if frame is None:
+                break
         if frame is None:
-            assert any(f'"{name}"' in remarks[-1] for name in table.column_names), (seed, remarks)
+            spellings = ('"{}"', "column {}:", "column '{}'", "{}`")  # ours, and the servers'
+            names = (each.format(name) for each in spellings for name in table.column_names)
+            assert any(name in remarks[-1] for name in names), (seed, remarks[-1])
         elif changed := changed_columns(table, frame, remarks):
             changes[seed] = changed
     assert not changes, "\n".join(map(str, changes.items()))

@@ -22,14 +22,20 @@ pytestmark = pytest.mark.integration
 SEEDS = [range(12), pytest.param(range(12, 250), marks=pytest.mark.long)]
 
 
-def stored(table, path):
-    return write(from_arrow(table), str(path), Style(), LocalPublishing(), Options())
+def stored(table, path, split=None):
+    """Write a table, appending its rows from ``split`` on; return the warnings."""
+    parts = [table[:split], table[split:]] if split and split < len(table) else [table]
+    return [
+        text
+        for at, part in enumerate(map(from_arrow, parts))
+        for text in write(part, str(path), Style(appends=at > 0), LocalPublishing(), Options())
+    ]
 
 
 def assert_same(copy, table, seed):
     for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
         assert own == declared or own.index_type == declared.index_type, seed  # of a dictionary
-    assert copy.to_pylist() == table.to_pylist(), seed
+    assert repr(copy.to_pylist()) == repr(table.to_pylist()), seed  # NaN and -0.0 too
 
 
 @pytest.mark.parametrize("seeds", SEEDS)
@@ -38,7 +44,7 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
     first, second = (tmp_path / f"{at}.{module.__name__.rpartition('.')[2]}" for at in "ab")
     for seed in seeds:
         table = typed_table(seed)
-        assert not stored(table, first)
+        assert not stored(table, first, seed % 3)
         write(
             read_table(str(first), Options()).frame,
             str(second),
@@ -54,8 +60,9 @@ def test_a_wire_between_workers_keeps_the_schema(arrow):
     columns = {"map": pa.array([[("k", 1)], None], pa.map_(pa.string(), pa.int64()))}
     for name, (kind, values) in COLUMNS.items():
         columns[name] = pa.array([values[0], None], kind)
-        columns[f"{name} lists"] = pa.array([values[:1], values[-1:]], pa.list_(kind))
-    table = pa.table(columns).drop_columns("size lists")
+        items = pa.array([values[0], values[-1]], kind)
+        columns[f"{name} lists"] = pa.ListArray.from_arrays([0, 1, 2], items)
+    table = pa.table(columns).drop_columns(["size lists", "grade lists", "key lists"])
     parcel = Packer(id, 10**6, arrow=arrow).pack({"payload": as_objects(from_arrow(table))})
     (msg,) = Unpacker().unpack(join([parcel]), [*map(bytes, parcel[1:])], id)
     copy = to_arrow(as_declared(msg["payload"]))
@@ -83,10 +90,10 @@ def test_other_formats_keep_the_values_or_warn(suffix, seeds, tmp_path):
     for seed in seeds:
         table, path = typed_table(seed), tmp_path / f"{seed}.{suffix}"
         try:
-            warnings = stored(table, path)
+            warnings = stored(table, path, seed % 3)
         except TableError as error:
             warnings = [str(error)]
-        if not path.exists():
+        if not path.exists() or "Could not write" in "".join(warnings):
             assert suffix == "sqlite"
             assert 'column "hash"' in warnings[0]
             continue
