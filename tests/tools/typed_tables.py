@@ -44,6 +44,8 @@ COLUMNS = {
     "blob": (pa.binary(), [b"a", b"\xff\x00"]),
     "ids": (pa.list_(pa.int64()), [[2**60 + 1, None], []]),
     "ref": (pa.struct({"id": pa.int64()}), [{"id": 2**60 + 1}, {"id": None}]),
+}
+STORED_COLUMNS = COLUMNS | {  # for round trips only: DuckDB calculates differently with NaN
     "extreme": (pa.float64(), [math.inf, -math.inf, -0.0, 1.5, 5e-324, 1.7976931348623157e308]),
     "undefined": (pa.float64(), [math.nan, 2.5]),
     "half": (pa.float16(), [np.float16(0.5), np.float16(2048)]),
@@ -68,8 +70,8 @@ def typed_table(seed, without=()):
     """Return an Arrow table of up to five random columns, some with nulls."""
     rng = random.Random(seed)
     rows, columns = rng.choice([1, 3, 12]), {}
-    for name in rng.sample([name for name in COLUMNS if name not in without], rng.randint(1, 5)):
-        kind, values = COLUMNS[name]
+    for name in rng.sample([x for x in STORED_COLUMNS if x not in without], rng.randint(1, 5)):
+        kind, values = STORED_COLUMNS[name]
         values = rng.choice([values, values, [*values, None], [*values, None], [None]])
         columns[name] = pa.array(rng.choices(values, k=rows), kind)
     return pa.table(columns)

@@ -3,7 +3,7 @@
 import pyarrow as pa
 import pytest
 from pyarrow import feather, parquet
-from typed_tables import COLUMNS, changed_columns, typed_table
+from typed_tables import STORED_COLUMNS, changed_columns, typed_table
 
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -58,7 +58,7 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
 @pytest.mark.parametrize("arrow", [False, True])
 def test_a_wire_between_workers_keeps_the_schema(arrow):
     columns = {"map": pa.array([[("k", 1)], None], pa.map_(pa.string(), pa.int64()))}
-    for name, (kind, values) in COLUMNS.items():
+    for name, (kind, values) in STORED_COLUMNS.items():
         columns[name] = pa.array([values[0], None], kind)
         items = pa.array([values[0], values[-1]], kind)
         columns[f"{name} lists"] = pa.ListArray.from_arrays([0, 1, 2], items)
