@@ -52,6 +52,9 @@ export interface LogEvent {
   readonly node: string;
   readonly text: string;
   readonly time: number;
+  /** The object that a function logged, and the reference to all of it. */
+  readonly value?: unknown;
+  readonly ref?: number;
   /** The number of times the warning occurred. Absent if once. */
   readonly count?: number;
 }
@@ -397,7 +400,9 @@ function parseEvent(data: unknown): RunEvent | null {
       };
     case 'log': {
       const level = LEVELS.find(item => item === data['level']) ?? 'info';
-      return { kind: 'log', level, node, text: textOf(data['text']), time };
+      const { value, ref } = data;
+      const logged = typeof ref === 'number' && { value, ref };
+      return { kind: 'log', level, node, text: textOf(data['text']), time, ...logged };
     }
     case 'display':
       return {

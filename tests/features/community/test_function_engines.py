@@ -658,3 +658,15 @@ async def test_on_start_reaches_only_earlier_nodes_and_start_delays_keep_their_o
         assert [msg["payload"] for msg in flow.messages] == ["heard", "first", "second"]
         names = (await flow.ask("keys"))[0]["payload"]
         assert {"Date", "console", "gc"}.intersection(names) == {"Date", "console"}
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("prefix", ["", "(1).toLocaleString();"], ids=["python", "node-red"])
+async def test_logged_objects_reach_the_canvas_as_values(make_palette, prefix):
+    code = "const o = {t: [21]}; node.warn(o); o.t = 0; node.error([1]); node.warn('text');"
+    async with make_palette().run([FUNCTION | {"func": prefix + code}]) as flow:
+        assert bool(flow.engine_notes) == bool(prefix)
+        frames = LiveFrames(flow.run, ValueCache())
+        await flow.ask("f")
+        events = frames.next_frame()["events"]
+        assert [event.get("value") for event in events] == [{"t": [21]}, [1], None]

@@ -130,6 +130,9 @@ class LiveFrames:
         if isinstance(event, BreakpointHit):
             shown = preview(event.msg, most=most)
             return {**event.to_json(), "msg": shown, "ref": self._values.keep({"msg": event.msg})}
+        if isinstance(event, LogRecord) and event.value is not None:
+            ref = self._values.keep({"value": event.value})
+            return {**event.to_json(), "value": preview(event.value, most=most), "ref": ref}
         return event.to_json()
 
     def _next_metrics(self, changed: Set[str], *, whole: bool) -> dict[str, Any]:

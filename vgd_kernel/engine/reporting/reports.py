@@ -18,6 +18,7 @@ from vgd_kernel.model.errors import FlowError, Problem, ThrownError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.telemetry.events import (
     Event,
+    LoggedValue,
     LogLevel,
     LogRecord,
     Origin,
@@ -164,6 +165,7 @@ class Reports:
                     self.log(node, "warn", "Message exceeded maximum number of catches", msg)
             for call in self.uncaught:
                 call(f"{node}: {text}", msg)
+        text = LoggedValue.of(text, getattr(error, "logged_value", None))
         self.log(node, "error", text, msg, is_partial=getattr(error, "is_partial", False))
 
     def status(

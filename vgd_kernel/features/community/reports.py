@@ -14,7 +14,7 @@ from vgd_kernel.model.js.values import to_json_text, to_text
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse
 from vgd_kernel.model.runtime.platform_context import PlatformContext
-from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
+from vgd_kernel.model.telemetry.events import LoggedValue, LogLevel, StatusFill, StatusShape
 from vgd_kernel.services.nodejs.process import Handlers
 
 _FILLS: dict[str, StatusFill] = {"gray": "grey", **{fill: fill for fill in get_args(StatusFill)}}
@@ -28,11 +28,12 @@ class NodeJsError(FlowError):
 
     Attributes:
         code: Its ``code`` in JavaScript, such as ``ECONNREFUSED``.
+        logged_value: The object that a function passed to ``node.error``, if any.
     """
 
-    def __init__(self, text: str, code: Any = "") -> None:
+    def __init__(self, text: str, code: Any = "", logged_value: Any = None) -> None:
         super().__init__(text)
-        self.code = code
+        self.code, self.logged_value = code, logged_value
 
 
 class Reports:
@@ -97,7 +98,7 @@ class Reports:
         if (ctx := self._context(id)) is not None:
             message = self._message(msg) if isinstance(msg, dict) else {}
             error = NodeJsError(text, code)
-            vars(error).update(details)  # its stack and cause
+            vars(error).update(details)  # its stack, cause and value
             ctx.error(error, message)
 
     def _done(self, id: str, msg: Message) -> None:
@@ -116,14 +117,14 @@ class Reports:
                 details=status,
             )
 
-    def _log(self, id: str, level: LogLevel, text: str) -> None:
+    def _log(self, id: str, level: LogLevel, text: str, value: Any = None) -> None:
         ctx = self._context(id)
         if ctx is None:
             self._view.log(level, text)
         elif level == "error":
-            ctx.error(text)
+            ctx.error(text if value is None else NodeJsError(text, logged_value=value))
         else:
-            ctx.log(text, level=level)
+            ctx.log(LoggedValue.of(text, value), level=level)
 
     def _message(self, msg: Message) -> Message:
         """Return a plain message whose HTTP request Python's core nodes can respond to."""

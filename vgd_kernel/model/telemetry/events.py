@@ -127,6 +127,20 @@ class DebugMessage:
         to_jsonable({key: shown[key] for key in shown if key not in SHARED_KEYS}, strict=True)
 
 
+class LoggedValue(str):
+    """The text of a logged object, with the object itself for panels that can inspect it."""
+
+    value: Any
+
+    @classmethod
+    def of(cls, text: str, value: Any = None) -> str:
+        """Return a text that carries a value; without a value, the plain text."""
+        if value is None:
+            return text
+        (logged := cls(text)).value = value
+        return logged
+
+
 @dataclass(frozen=True, slots=True)
 class LogRecord:
     """A log line of a node or a run. Those at level ``error`` reached no catch node.
@@ -138,6 +152,7 @@ class LogRecord:
         origin: The cause, even if the node did not pass a message.
         name: The node's display name, or empty for the run itself.
         is_partial: The error concerns one item, and work on the message continues.
+        value: The object that a function logged, if any. ``text`` describes it.
     """
 
     level: LogLevel
@@ -148,9 +163,13 @@ class LogRecord:
     origin: Origin = field(default=Origin(), compare=False)
     name: str = field(default="", compare=False)
     is_partial: bool = field(default=False, compare=False, repr=False)
+    value: Any = field(default=None, compare=False, repr=False)
 
     def __post_init__(self) -> None:
-        object.__setattr__(self, "text", without(redact(self.text), in_code.copy()))
+        text = without(redact(self.text), in_code.copy())
+        if isinstance(self.text, LoggedValue) and text == self.text:  # it shows no secret
+            object.__setattr__(self, "value", self.text.value)
+        object.__setattr__(self, "text", str(text))
 
     def to_json(self) -> dict[str, Any]:
         return {

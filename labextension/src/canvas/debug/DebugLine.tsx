@@ -34,7 +34,11 @@ export const DebugLine = memo(function DebugLine({ event }: { event: RunEvent })
             event={event}
             detail={event.count ? `${event.level} · ${event.count} times` : event.level}
           />
-          <pre className="vgd-plain">{event.text}</pre>
+          {event.ref === undefined ? (
+            <pre className="vgd-plain">{event.text}</pre>
+          ) : (
+            <ValueTree value={event.value} source={sourceOf(event.ref, ['value'])} />
+          )}
         </article>
       );
     case 'display':

@@ -33,7 +33,7 @@ function markAll() {
 function textOf(value) {
   try {
     const text = String(value);
-    return text === '[object Object]' ? inspect(value, { breakLength: Infinity }) : text;
+    return /^\[object \w+\]$/.test(text) ? inspect(value, { breakLength: Infinity }) : text;
   } catch {
     return inspect(value);
   }

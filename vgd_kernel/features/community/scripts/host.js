@@ -5,6 +5,7 @@
 'use strict';
 const { createRequire, enableCompileCache, flushCompileCache } = require('node:module');
 const path = require('node:path');
+const { isNativeError } = require('node:util/types');
 const border = require('../../../services/nodejs/scripts/border');
 const blame = require('./blame');
 const contexts = require('./contexts');
@@ -34,13 +35,24 @@ const compiling = new Set();
 let startOrder = [];
 let isUp = false;
 
-function onLog({ id, level, msg }) {
+/** Return an object that a function has logged, for the panels that can inspect it. */
+const inspectable = (type, value) =>
+  type === 'function' && typeof value === 'object' && value && !isNativeError(value)
+    ? wires.outgoing(value)
+    : null;
+
+function onLog({ id, type, level, msg }) {
   if (!isUp || !LEVELS[level] || (!id && level > 30)) return;
   // a user directory need not have one
   if (msg?.code === 'ENOENT' && msg.path === path.join(options.userDir, 'package.json')) return;
   if (id && level <= 20 && (id === blame.starting() || compiling.delete(id)))
     return void startErrors.set(id, msg);
-  border.notify('log', id ?? blame.owner().node ?? '', LEVELS[level], blame.textOf(msg));
+  const call = ['log', id ?? blame.owner().node ?? '', LEVELS[level], blame.textOf(msg)];
+  try {
+    border.notify(...call, level <= 30 ? inspectable(type, msg) : null);
+  } catch {
+    border.notify(...call);
+  }
 }
 
 const nothing = async () => ({});
@@ -112,6 +124,7 @@ function listenToNodes() {
     const details = Object.hasOwn(error, 'cause') ? { cause: error.cause } : {};
     if (typeof error.stack === 'string') details.stack = error.stack;
     try {
+      if (!heard.length) details.logged_value = inspectable(node.type, error);
       border.notify(...call, wires.outgoing(msg), details);
     } catch {
       border.notify(...call, { _msgid: msg._msgid }, {});

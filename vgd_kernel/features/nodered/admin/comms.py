@@ -146,7 +146,8 @@ class Comms:
             shown.update(id=event.node, type=plan.type, **self._place(event.node))
             if plan.name:
                 shown["name"] = plan.name
-        return {**shown, "timestamp": int(event.time_s * 1000), **encode(event.text)}
+        value = event.text if event.value is None else event.value
+        return {**shown, "timestamp": int(event.time_s * 1000), **encode(value)}
 
     def _place(self, id: str) -> dict[str, Any]:
         """Return the tab or subflow instance that contains a node, and its path."""

@@ -95,6 +95,7 @@ class JavaScriptError(FlowError):
     def __init__(self, details: Mapping[str, Any]) -> None:
         super().__init__(details["message"])
         self.code, self.stack = details.get("code"), details.get("stack", "")
+        self.logged_value = details.get("value")
         if "cause" in details:
             self.cause = details["cause"]
 

@@ -34,7 +34,7 @@ from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted
 from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
-from vgd_kernel.model.telemetry.events import status_arguments
+from vgd_kernel.model.telemetry.events import LoggedValue, status_arguments
 from vgd_kernel.nodes.function._javascript.analysis import (
     MessageUse,
     Needs,
@@ -566,7 +566,7 @@ class JavaScriptFunction:
                 self._last_error = str(error)
                 self._ctx.error(error, rest[2])
             case "l":
-                self._ctx.log(rest[1], level=rest[0])
+                self._ctx.log(LoggedValue.of(*rest[1:]), level=rest[0])
             case "u":
                 self._cleared = False
                 self._ctx.status(**status_arguments(rest[0]))

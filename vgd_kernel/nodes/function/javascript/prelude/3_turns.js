@@ -149,10 +149,14 @@ function failure(error, msg) {
   }
   return { message: typeof error === 'string' ? error : String(JSON.stringify(error)) };
 }
+// An object that is logged, for the panels that can inspect it.
+const inspectable = value =>
+  typeof value === 'object' && value && !isError(value) ? pack(clone(value)) : null;
 function reported(error, heard) {
   const reason = typeof error === 'boolean' ? error : error || '';
   if (reason === null || typeof reason !== 'object') return { message: String(reason) };
-  return { message: heard || isError(reason) ? String(reason) : textOf(reason), ...extras(reason) };
+  const message = heard || isError(reason) ? String(reason) : textOf(reason);
+  return { message, value: inspectable(reason), ...extras(reason) };
 }
 
 function results(self, token, msgid, msgs, copy, live = false) {

@@ -76,7 +76,8 @@ const vgd = (globalThis.__vgd = {
       }
     };
     const log = level => said => {
-      self.op('l', level, isError(said) ? String(said) : encodeObject({ msg: said }).msg);
+      const text = isError(said) ? String(said) : encodeObject({ msg: said }).msg;
+      self.op('l', level, text, level === 'warn' ? inspectable(said) : null);
     };
     const print =
       level =>
