@@ -454,26 +454,38 @@ async def test_a_reader_without_the_module_gets_a_copy_of_the_class(root):
 
     folder = RunFolder(root / "a")
     thing = folder.module("own_code", may_import=True).Thing()
-    parts = await asyncio.to_thread(folder.wrap(lambda: pack(thing, folder=folder)))
+    parts = await asyncio.to_thread(pack, thing, folder=folder)
     assert unpack(parts).place == "a"
     assert unpack(parts, RunFolder(root / "b[1]")).place == "b"
 
 
 POOL = """
-import concurrent.futures, model
-with concurrent.futures.ProcessPoolExecutor(1) as pool:
-    result = pool.submit(model.square, 4).result()
+import concurrent.futures, multiprocessing, own_code
+with concurrent.futures.ProcessPoolExecutor(1, multiprocessing.get_context("spawn")) as pool:
+    result = pool.submit(own_code.where).result()
+"""
+JOBLIB = """
+import joblib, own_code
+(result,) = joblib.Parallel(2)([joblib.delayed(own_code.where)()])
 """
 
 
 @pytest.mark.starts("python")
 @per_thread
 @pytest.mark.integration
-@pytest.mark.skipif(sys.version_info >= (3, 14), reason="pools do not fork")
-@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")
-async def test_a_process_pool_calls_a_function_of_the_folder(launch, root):
-    (root / "a" / "model.py").write_text(MODEL)
-    assert await (await launch("a", python("result", POOL, run_in="thread"))).ask() == 16
+@pytest.mark.parametrize(
+    ("code", "run_in"),
+    [(POOL, "thread"), (POOL, "process"), (JOBLIB, "process")],
+    ids=["spawn in a thread", "spawn in a process", "joblib"],
+)
+async def test_a_process_pool_imports_from_the_folder(launch, root, monkeypatch, code, run_in):
+    monkeypatch.syspath_prepend(root)
+    for file in root.rglob("own_code.py"):
+        file.write_text(
+            file.read_text() + "def where():\n    import own_code\n    return own_code.PLACE"
+        )
+    flows = [await launch(name, python("result", code, run_in=run_in)) for name in ("a", "b[1]")]
+    assert [await flow.ask() for flow in (*flows, flows[0])] == ["a", "b", "a"]
 
 
 @pytest.mark.parametrize(
@@ -497,24 +509,50 @@ async def test_the_files_of_a_package_are_found_by_its_name(launch, root, code):
 async def test_a_subfolder_that_code_puts_on_sys_path_belongs_to_the_run(
     launch, root, monkeypatch, entry
 ):
-    monkeypatch.setattr(sys, "path", sys.path.copy())
+    (root / "lib").mkdir()
+    (root / "lib" / "tools.py").write_text("TEXT = 'root'")
+    monkeypatch.setattr(sys, "path", [*sys.path, "lib"])
+    before = sys.path.copy()
     node = python("tools.TEXT", f"import sys\nsys.path.append({entry})\nimport tools")
     for name, text in (("a", "first"), ("a", "edited"), ("b[1]", "other")):
         (root / name / "lib").mkdir(exist_ok=True)
         (root / name / "lib" / "tools.py").write_text(f"TEXT = {text!r}")
         assert await (await launch(name, node)).ask() == text
     assert "tools" not in sys.modules
+    assert sys.path == before
 
 
-async def test_an_edit_reloads_only_the_module_and_its_importers(launch, root, monkeypatch):
+async def test_a_module_above_two_flows_imports_from_each(launch, root):
+    (root / "shared.py").write_text("from own_code import PLACE")
+    node = python("shared.PLACE", "import sys\nsys.path.append('..')\nimport shared")
+    flows = [await launch(name, node) for name in ("a", "b[1]")]
+    assert [(await flow.ask(), flow.logs) for flow in flows] == [("a", []), ("b", [])]
+
+
+async def test_installed_packages_in_a_subfolder_belong_to_the_process(launch, root, monkeypatch):
+    monkeypatch.setattr(sys, "path", sys.path.copy())
+    (root / "a" / "vendor" / "bought-1.0.dist-info").mkdir(parents=True)
+    (root / "a" / "vendor" / "bought.py").touch()
+    node = python("id(bought)", "import sys\nsys.path.append('vendor')\nimport bought")
+    flow = await launch("a", node)
+    assert await flow.ask() == id(sys.modules.pop("bought"))
+
+
+@pytest.mark.parametrize("has_run", [True, False])
+async def test_an_edit_reloads_only_the_module_and_its_importers(
+    launch, root, monkeypatch, has_run
+):
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
     monkeypatch.syspath_prepend(root)
     (root / "rates.py").write_text("RATE = 1")
     (root / "prices.py").write_text("from rates import RATE")
     node = python("prices.RATE", "import prices")
     try:
         import own_code
+        import prices
 
-        assert await (await launch("", node, shares_modules=True)).ask() == 1
+        if has_run:
+            assert await (await launch("", node, shares_modules=True)).ask() == prices.RATE
         (root / "rates.py").write_text("RATE = 2")
         os.utime(root / "rates.py", (time.time() + 1,) * 2)
         assert await (await launch("", node, shares_modules=True)).ask() == 2

@@ -77,6 +77,13 @@ for first in ("pass", "import asyncio; await asyncio.sleep(0)"):
         assert "KeyboardInterrupt" in run.logs()[-1].text
 """
 
+RANDOM = """
+import random
+state = random.getstate()
+import vgd_kernel.services.base_client
+assert random.getstate() == state
+"""
+
 LIBRARIES = """
 import distributed, pandas, sqlalchemy, sqlite_vec
 with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
@@ -129,6 +136,10 @@ def test_a_fresh_interpreter_is_unchanged(root, code):
     command = (sys.executable, "-P", "-c", SETUP + code)
     result = subprocess.run(command, cwd=root, capture_output=True, text=True)
     assert result.returncode == 0, result.stderr
+
+
+def test_the_client_draws_no_random_numbers():
+    subprocess.run((sys.executable, "-c", RANDOM), check=True)
 
 
 @pytest.mark.parametrize("name", ["python3", "vgd"])

@@ -32,7 +32,13 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any, Self, TypeVar, cast
 
-from vgd_kernel.engine.folder_modules import Aliases, FolderModules, RunFinder, refresh_shared
+from vgd_kernel.engine.folder_modules import (
+    Aliases,
+    FolderModules,
+    RunFinder,
+    path_for_child,
+    refresh_shared,
+)
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import patches, posix, thread_directory
@@ -346,6 +352,7 @@ class RunFolder:
             patches.runs.apply(patches.audit_hook, _refuse_relative_paths)
         if self.modules is not None:
             patches.runs.apply(patches.import_finder, RunFinder)
+            patches.runs.apply(patches.spawn_search_path, path_for_child)
 
     def path_to_open(self, name: str, mode: str) -> str:
         if self._directory != self._home:  # the code has changed its directory
@@ -378,6 +385,13 @@ class RunFolder:
                 with self.entered():
                     return self.modules.load(name)
         return module
+
+    def added_paths(self) -> list[str]:
+        if self.modules is None:
+            return []
+        path = self.modules.search_path
+        self.modules.refresh()
+        return [str(folder) for folder in (*path.first, *path.last)]
 
     def check_age(self, file: Path, modified_s: float) -> Problem | None:
         """Log and return a warning if a module is newer than the deployment of the flow."""
@@ -461,12 +475,34 @@ def load_portable(work: bytes, *place: Any) -> Callable[[Any], Any]:
         nonlocal function
         if not is_remote and folder.directory.is_dir():  # the process does one thing at a time
             os.chdir(folder.directory)
-        with folder.entered():
+        with folder.entered(), contextlib.nullcontext() if is_remote else _owning_process(folder):
             folder.python_names()
             function = function or pickle.loads(work)  # noqa: S301 - from our own process or client
             return function(value)
 
     return perform
+
+
+_last_owner: list[RunFolder] = []
+
+
+@contextlib.contextmanager
+def _owning_process(folder: RunFolder) -> Iterator[None]:
+    """Let the processes that libraries start meanwhile, such as joblib's, be those of one run."""
+    if _last_owner not in ([], [folder]) and (loky := sys.modules.get("joblib.externals.loky")):
+        loky.get_reusable_executor().shutdown(kill_workers=True)
+    _last_owner[:] = [folder]
+    folder.python_names()
+    if folder.modules is None:
+        yield
+        return
+    original = sys.path.copy()
+    folder.modules.search_path.export()
+    try:
+        yield
+    finally:
+        folder.modules.refresh()
+        folder.modules.search_path.withdraw(original)
 
 
 @functools.lru_cache(64)

@@ -6,7 +6,8 @@ file, so these modules cannot be in `sys.modules`. A run keeps its own, and its 
 look modules up by name, `sys.modules` holds an alias that forwards to the current run's module.
 It is there only while the run's code executes, so that other code finds its own modules.
 
-Installed packages take precedence, as they do over a worker's working directory.
+Installed packages take precedence, as they do over a worker's working directory. The run's code
+also has its own `sys.path`, so that the project folders which it adds are private too.
 """
 
 from __future__ import annotations
@@ -18,9 +19,10 @@ import re
 import sys
 import threading
 import time
+import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from importlib import machinery
-from importlib.util import find_spec, module_from_spec, resolve_name
+from importlib.util import cache_from_source, find_spec, module_from_spec, resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
@@ -37,9 +39,6 @@ _aliases_lock = threading.RLock()
 _alias_users: dict[str, set[Aliases]] = {}
 _process_modules: dict[str, ModuleType] = {}
 """The process's own modules whose place in `sys.modules` an alias has taken."""
-
-_added_paths: set[str] = set()
-"""The entries that the code of runs has added to `sys.path`, such as a flow's ``lib`` folder."""
 
 _refreshed_s: dict[Path, float] = {}
 
@@ -90,6 +89,93 @@ class Aliases:
                 self._remove(name)
 
 
+class _RunSys(ModuleType):
+    """The `sys` of a run's code: the real module, except for its ``path``."""
+
+    path: list[str]
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(sys, name)
+
+    def __setattr__(self, name: str, value: Any) -> None:
+        vars(self if name == "path" else sys)[name] = value
+
+    def __dir__(self) -> list[str]:
+        return dir(sys)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return importlib.import_module, ("sys",)
+
+
+class SearchPath:
+    """The `sys.path` of a run's code.
+
+    Attributes:
+        first: The project folders that the code has put before the process's entries.
+        last: Its other project folders.
+    """
+
+    def __init__(self, folders: Sequence[Path]) -> None:
+        self.folders = folders
+        self.first: list[Path] = []
+        self.last: list[Path] = []
+        self._exported: list[str] | None = None
+        home = folders[1] if len(folders) > 1 else thread_directory.directory()
+        self._initial = [entry and os.path.join(home, entry) for entry in map(str, sys.path)]  # noqa: PTH118
+        self._seen = self._initial.copy()
+        self.sys = _RunSys("sys")
+        self.sys.path = self._initial.copy()
+
+    def update(self) -> bool:
+        """Take over what the code has changed; return whether there was anything."""
+        if self.sys.path == self._seen:
+            return False
+        self._seen = list(self.sys.path)
+        first: list[Path] = []
+        last: list[Path] = []
+        is_first = True
+        rest = [entry for entry in self._initial if entry in self._seen]
+        for entry in map(str, self._seen):
+            if rest and entry == rest[0]:
+                is_first = False
+                del rest[0]
+            elif self._is_in_project(path := Path(os.path.normpath(self.folders[0] / entry))):
+                (first if is_first else last).append(path)
+            elif str(path) not in sys.path:
+                sys.path.insert(0 if is_first else len(sys.path), str(path))
+        self.first, self.last = first, last
+        if self._exported is not None:
+            sys.path[:] = self._exported = self.for_child()
+        return True
+
+    def _is_in_project(self, path: Path) -> bool:
+        """Return whether a folder has the user's own code; packages load once for each process."""
+        roots = (self.folders[0].parent, *self.folders[1:])
+        is_near = path in self.folders[0].parents or any(map(path.is_relative_to, roots))
+        return is_near and not path.is_file() and not _is_installation(str(path))
+
+    def for_child(self) -> list[str]:
+        """Return the `sys.path` with which another process finds the run's modules."""
+        installed = list(filter(_is_installation, sys.path))
+        own = (self.folders[0], *self.last, *self.folders[1:])
+        return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *sys.path))))
+
+    def export(self) -> None:
+        """Make the real `sys.path` follow this one, in a process that the run has to itself."""
+        sys.path[:] = self._exported = self._exported or self.for_child()
+
+    def withdraw(self, original: list[str]) -> None:
+        """Undo `export`, and remember the entries that libraries have added since."""
+        self._exported, sys.path[:] = sys.path.copy(), original
+
+
+def _is_installation(entry: str) -> bool:
+    """Return whether an entry of `sys.path` is Python's library, or has installed packages."""
+    path = Path(entry)
+    is_pythons = any(path.is_relative_to(Path(p, "lib")) for p in (sys.prefix, sys.base_prefix))
+    return is_pythons or any(path.glob("*.dist-info"))
+
+
 class FolderModules:
     """The modules that one run has imported from its folder."""
 
@@ -109,8 +195,7 @@ class FolderModules:
         self._on_import = on_import
         self._folders, self.aliases = folders, aliases
         aliases.modules = self
-        self._sys_path, self._first_sys_path = sys.path.copy(), frozenset(sys.path)
-        self._subfolders = self._added_subfolders()
+        self.search_path = SearchPath(folders)
         self._warn = warn
         self._lock = threading.RLock()
         self._homes: dict[str, Path | None] = {}
@@ -132,24 +217,16 @@ class FolderModules:
     def is_in(self, directory: str) -> bool:
         return directory == str(self._folders[0])
 
-    def _added_subfolders(self) -> list[Path]:
-        """Return the subfolders that a run has put on `sys.path`, except installed packages."""
-        subfolders = []
-        for entry in self._sys_path:
-            if entry in self._first_sys_path and entry not in _added_paths:
-                continue
-            path = Path(os.path.normpath(self._folders[0] / str(entry)))
-            if self._folders[0] in path.parents and "site-packages" not in path.parts:
-                _added_paths.add(entry)
-                subfolders.append(path)
-        return subfolders
+    def refresh(self) -> None:
+        """Follow changes of the run's `sys.path`."""
+        if self.search_path.update():
+            self._homes = {
+                top: at for top, at in self._homes.copy().items() if top in self._modules
+            }
 
     def has(self, name: str) -> bool:
         """Return whether a module, or its top-level package, comes from the flow's folder."""
-        if sys.path != self._sys_path:
-            self._sys_path = sys.path.copy()
-            self._subfolders = self._added_subfolders()
-            self._homes = {name: home for name, home in self._homes.copy().items() if home}
+        self.refresh()
         top = name.partition(".")[0]
         if top not in (homes := self._homes):
             homes[top] = self._homes[top] = self._home_of(top)
@@ -161,14 +238,16 @@ class FolderModules:
         own = self._folders[0]
         self._stamp((own / f"{name}.py", own / name / "__init__.py"))  # it may be added later
         suffixes = ("", *machinery.all_suffixes())
-        places = (own, *self._subfolders, *self._folders[1:])
+        first, last = self.search_path.first, self.search_path.last
+        places = (*first, own, *last, *self._folders[1:])
         homes = (h for h in places if any(_stamp_of(h / (name + s)) for s in suffixes))
         specs = [(home, spec) for home in homes if (spec := _find(name, [str(home)]))]
         if not specs:
             return None
         # a folder without __init__.py counts only if there is no module of that name
         home, spec = min(specs, key=lambda each: each[1].loader is None)
-        if self._is_installed(name):
+        is_chosen = home in first and spec.loader is not None
+        if not is_chosen and self._is_installed(name, or_on_path=home not in (*first, *last)):
             if spec.loader is not None and home == own:
                 self._warn(
                     f"{spec.origin} was not imported because an installed package or a module on "
@@ -177,16 +256,17 @@ class FolderModules:
             return None
         if not own.is_dir():
             return own  # the import fails, instead of taking another flow's module
-        if home in self._folders[1:]:
+        if home in self._folders[1:] and home not in (*first, *last):
             self._warn(
                 f"The module {name} is not in the flow's folder {own}, so it is imported from "
                 f"{home}. Move it next to the flow."
             )
         return home
 
-    def _is_installed(self, name: str) -> bool:
-        entries = (entry for entry in sys.path if entry and entry not in _added_paths)
-        others = [entry for entry in entries if Path(entry) not in self._folders]
+    def _is_installed(self, name: str, *, or_on_path: bool) -> bool:
+        own = (*self._folders, *self.search_path.first, *self.search_path.last)
+        others = [entry for entry in sys.path if entry and Path(entry) not in own]
+        others = others if or_on_path else list(filter(_is_installation, others))
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
             finder.find_spec(name, None) for finder in finders if hasattr(finder, "find_spec")
@@ -202,6 +282,8 @@ class FolderModules:
     ) -> ModuleType:
         package = (globals or {}).get("__package__") if level else None
         absolute = resolve_name("." * level + name, package) if level else name
+        if absolute == "sys":
+            return self.search_path.sys
         if not self.has(absolute):
             if absolute in _alias_users and absolute not in _process_modules:  # another run's
                 raise ModuleNotFoundError(f"No module named {absolute!r}", name=absolute)
@@ -293,6 +375,7 @@ class FolderModules:
     def move(self, places: Mapping[Path, Path]) -> None:
         """Look for further modules in the new locations of folders."""
         self._folders = [places.get(folder, folder) for folder in self._folders]
+        self.search_path.folders = self._folders
         self._homes = {name: home and places.get(home, home) for name, home in self._homes.items()}
 
 
@@ -300,10 +383,24 @@ def _modules_with(name: str) -> FolderModules | None:
     """Return the modules of the current run if they include a name."""
     modules: FolderModules | None = getattr(current.folder, "modules", None)
     if current.folder is NO_FOLDER and threading.current_thread() is not threading.main_thread():
-        # a thread that a node started, as process pools do for pickling, has the run's directory
-        runs = (aliases.modules for aliases in tuple(_alias_users.get(name, ())))
-        modules = next((m for m in runs if m and m.is_in(thread_directory.directory())), None)
+        modules = _modules_of_thread(name)
     return modules if modules is not None and modules.has(name) else None
+
+
+def _modules_of_thread(name: str) -> FolderModules | None:
+    """Find the run whose node has started this thread, as process pools do, by its directory."""
+    runs = (aliases.modules for aliases in tuple(_alias_users.get(name, ())))
+    modules = next((m for m in runs if m and m.is_in(thread_directory.directory())), None)
+    # cloudpickle sends what it cannot find by value, which joblib's shared workers need
+    frames = traceback.walk_stack(sys._getframe()) if modules else ()
+    is_by_value = any(frame.f_globals.get("__package__") == "cloudpickle" for frame, _ in frames)
+    return None if is_by_value else modules
+
+
+def path_for_child() -> list[str] | None:
+    """Return the `sys.path` for a Python process that the current run starts."""
+    modules: FolderModules | None = getattr(current.folder, "modules", None)
+    return None if modules is None else modules.search_path.for_child()
 
 
 class _Alias(ModuleType):
@@ -416,12 +513,10 @@ def _imported_from(folder: Path) -> dict[str, Path]:
 
 
 def refresh_shared(folder: Path) -> None:
-    """Forget the modules of a folder on `sys.path` that changed since the last run."""
+    """Forget the modules of a folder on `sys.path` that changed since their import."""
     since_s, _refreshed_s[folder] = _refreshed_s.get(folder), time.time()
-    if since_s is None:
-        return
     files = _imported_from(folder)
-    edited = [file for file in files.values() if (_stamp_of(file) or (0,))[0] > since_s * 1e9]
+    edited = [file for file in files.values() if _is_edited(file, since_s)]
     for file in edited:
         for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
             cached.unlink(missing_ok=True)
@@ -429,6 +524,22 @@ def refresh_shared(folder: Path) -> None:
         for name in _with_importers(files, edited):
             del sys.modules[name]
     importlib.invalidate_caches()
+
+
+def _is_edited(file: Path, last_run_s: float | None) -> bool:
+    modified_s = _modified_s(file)
+    if last_run_s is not None:
+        return modified_s > last_run_s
+    # an import writes the bytecode if it is outdated
+    if file.suffix != ".py" or modified_s <= _modified_s(Path(cache_from_source(str(file)))):
+        return False
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    return bool(modified_s > psutil.Process().create_time())
+
+
+def _modified_s(file: Path) -> float:
+    return (_stamp_of(file) or (0,))[0] / 1e9
 
 
 def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:

@@ -14,8 +14,6 @@ from typing import Any, Self
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-import httpx
-
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
@@ -30,6 +28,10 @@ from vgd_kernel.services.server_discovery import (
     local_servers,
     servers_with,
 )
+from vgd_kernel.system.patches import without_httpx_command
+
+with without_httpx_command():
+    import httpx
 
 TIMEOUT_S = 30.0
 """Response timeout, in addition to the time that a call asks the server to wait."""

@@ -227,6 +227,22 @@ def import_finder(finder: Any) -> Iterator[None]:
     sys.meta_path = [other for other in sys.meta_path if other is not finder]
 
 
+def spawn_search_path(search_path: Callable[[], list[str] | None]) -> AbstractContextManager[None]:
+    """Give the processes that `multiprocessing` spawns a function's `sys.path`, unless it is None.
+
+    Condition: as for `import_finder`. Reason: they would import another folder's ``helpers.py``.
+    """
+    from multiprocessing import spawn
+
+    original = spawn.get_preparation_data
+
+    def get_preparation_data(name: str) -> dict[str, Any]:
+        data = original(name)
+        return data | {"sys_path": search_path() or data["sys_path"]}
+
+    return _replaced(spawn, "get_preparation_data", get_preparation_data)
+
+
 @contextmanager
 def tls_error_isolation() -> Iterator[None]:
     """Make TLS sockets clear OpenSSL's error queue when they fail.
@@ -300,14 +316,32 @@ def defer_iri_grammar() -> None:
     process.apply(lazy_iri_grammar)
 
 
-def skip_httpx_command() -> None:
-    """Keep httpx from importing its own command line.
+@contextmanager
+def without_httpx_command() -> Iterator[None]:
+    """Keep httpx from importing its own command line, until ``httpx.main`` is called.
 
-    Condition: the ``vgd`` program. Reason: that loads click, rich and pygments if they are
-    installed, which takes longer than the rest of httpx. It expects this import to fail.
+    Condition: we import httpx first. Reason: that loads click, pygments and rich, which takes
+    longer than the rest of httpx, and draws from the user's `random`. It expects this import
+    to fail.
     """
     modules: dict[str, Any] = sys.modules
-    modules.setdefault("httpx._main", None)
+    is_first = "httpx" not in modules and "httpx._main" not in modules
+    if is_first:
+        modules["httpx._main"] = None
+    try:
+        yield
+    finally:
+        if is_first:
+            del modules["httpx._main"]
+        if is_first and "httpx" in modules:
+            modules["httpx"].main = lambda *a, **k: importlib.import_module("httpx._main").main(
+                *a, **k
+            )
+
+
+def skip_httpx_command() -> None:
+    """Apply `without_httpx_command` in the ``vgd`` program."""
+    process.apply(without_httpx_command)
 
 
 def interruptible_sleep(thread_prefix: str) -> AbstractContextManager[None]:

@@ -413,10 +413,16 @@ def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[
             {key: value for key, value in each.items() if key == keys[0] or value != default(key)}
             for each in rows
         ]
-        if all(len(each) == 1 for each in short):
+        if all(len(each) == 1 for each in short) and all(map(is_short_row, rows)):
             return [each[keys[0]] for each in short]
         pairs = {each[keys[0]]: each[keys[-1]] for each in rows}
         return pairs if len(keys) == 2 and len(pairs) == len(rows) else rows
+
+    def is_short_row(values: dict[str, Any]) -> bool:
+        try:
+            return row(values[keys[0]]) == values  # a row may derive fields from its first
+        except ValueError:
+            return True
 
     def default(key: str) -> Any:
         return fields[key].default

@@ -1,4 +1,7 @@
-"""Records a run's file appends and other side effects, so that a retry skips or reports them."""
+"""Records a run's file appends and other side effects, so that a retry skips or reports them.
+
+It also stores the warnings of a job's run, such as that an effect was repeated.
+"""
 
 from __future__ import annotations
 

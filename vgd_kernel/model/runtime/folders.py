@@ -84,6 +84,9 @@ class FlowFolder(Protocol):
     def module(self, name: str, *, may_import: bool) -> ModuleType | None:
         """Return the run's own module of a name, which is not the one in `sys.modules`."""
 
+    def added_paths(self) -> list[str]:
+        """Return the folders that the run's code has added to its own `sys.path`."""
+
     def python_names(self) -> dict[str, Any]:
         """Return the globals with which Python code imports the modules in this folder."""
 
@@ -113,6 +116,9 @@ class _WorkingDirectory:
 
     def module(self, name: str, *, may_import: bool) -> ModuleType | None:
         return None
+
+    def added_paths(self) -> list[str]:
+        return []
 
     def python_names(self) -> dict[str, Any]:
         return {}

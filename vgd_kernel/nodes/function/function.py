@@ -51,6 +51,12 @@ class Library(Item):
     var: Text = Field(default="", title="Name")
     module: Text = Field(default="", title="Module")
 
+    @model_validator(mode="before")
+    @classmethod
+    def _name_as_module(cls, row: Any) -> Any:
+        is_name_only = isinstance(row, dict) and row.keys() == {"var"}
+        return {**row, "module": row["var"]} if is_name_only else row
+
 
 class Function(Node):
     """Runs JavaScript (or TypeScript, or Python) on every message.

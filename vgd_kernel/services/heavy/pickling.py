@@ -22,7 +22,7 @@ import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel._moved_modules import former_paths, moved, renamed
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder, current
+from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together, take_apart
 
@@ -87,14 +87,10 @@ def find_in_folder(module: str, name: str) -> Any:
 
 def _by_value(value: Any) -> bytes:
     """Return a class or function for a reader without its module; empty if it cannot be pickled."""
-    # in a folder without modules, cloudpickle cannot find it by name
-    outer, current.folder = current.folder, type(NO_FOLDER)()
     try:
         return bytes(cloudpickle.dumps(value))
     except Exception:  # noqa: BLE001 - such as for a method that uses a lock
         return b""
-    finally:
-        current.folder = outer
 
 
 def _loader() -> Callable[[str, str, bytes], Any]:

@@ -117,7 +117,7 @@ class Pool:
         from vgd_kernel.services.heavy.process import WorkProcess
 
         with self._lock:
-            process = self._idle.pop() if self._idle else WorkProcess()
+            process = self._idle.pop() if self._idle else WorkProcess(folder)
             self._processes.add(process)
             held.append(process)
         try:

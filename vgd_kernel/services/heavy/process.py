@@ -7,7 +7,7 @@ from typing import Any
 from vgd_kernel.model.errors import NodeMemoryError
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.heavy.pickling import pack, pack_message, read_parts, unpack, write_parts
-from vgd_kernel.system.process import BROKEN_PIPE, PIPE, signal_child, spawn
+from vgd_kernel.system.process import BROKEN_PIPE, PIPE, descendants, kill_all, signal_child, spawn
 from vgd_kernel.system.signals import INTERRUPT
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
@@ -20,7 +20,7 @@ class WorkProcess:
         has_ended: It takes no more work.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, folder: FlowFolder) -> None:
         """Start it; it sees the modules that we see.
 
         Raises:
@@ -31,7 +31,7 @@ class WorkProcess:
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         self._requests, self._answers = self._process.stdin, self._process.stdout
-        write_parts(self._requests, pack(sys.path))
+        write_parts(self._requests, pack([*sys.path, *folder.added_paths()]))
 
     def call(self, work: bytes, value: Any, folder: FlowFolder) -> Any:
         """Run the pickled function ``work`` on ``value`` and return its result.
@@ -68,8 +68,17 @@ class WorkProcess:
         self._process.kill()
 
     def close(self) -> None:
+        if self._process.poll() is None:
+            kill_all(filter(_is_joblib_worker, descendants(self._process.pid)))
         self.kill()
         self._process.wait()
         self._answers.close()
         with contextlib.suppress(BROKEN_PIPE):  # a request was on its way
             self._requests.close()
+
+
+def _is_joblib_worker(process: Any) -> bool:
+    """Recognize a worker that would idle for minutes, and keep a script's output pipe open."""
+    with contextlib.suppress(Exception):  # it has ended
+        return "popen_loky" in " ".join(process.cmdline())
+    return False

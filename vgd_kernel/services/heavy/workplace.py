@@ -77,7 +77,7 @@ class OwnProcess(OwnThread):
         if self._process is None:
             if call is None:
                 return None
-            self._process = WorkProcess()
+            self._process = WorkProcess(self._folder)
         process = self._process
         try:
             return process.call(self._packed, call, self._folder)

@@ -1,4 +1,4 @@
-"""Extracts display information from a package's untrusted ``package.json``."""
+"""Reads a package's description and install scripts from its untrusted ``package.json``."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ import type { Suggestion } from '../../../model/suggestions.js';
 
 export interface Column {
   readonly name: string;
-  readonly type: 'number' | 'text' | 'date' | 'duration' | 'boolean';
+  readonly type: 'number' | 'text' | 'date' | 'duration' | 'boolean' | 'object' | 'list';
   readonly example: string;
   /** Only set for the first columns, like `bars` and `range`. */
   readonly missing?: number;
