@@ -236,6 +236,7 @@ class Plant:
         dead = {node: set() for node in ("meter", *TABLES)}
         for letter in await self.platform.healing.quarantine.messages("plant"):
             assert letter["reason"]
+            assert letter["node"] in dead, letter["reason"]
             payload = letter["msg"]["payload"]
             dead[letter["node"]].add(payload if letter["node"] == "meter" else payload["n"])
         return dead

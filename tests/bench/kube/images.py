@@ -52,14 +52,19 @@ def export(folder: Path, images: dict[str, str]) -> None:
         target = f"oci:images:localhost/{name}"
         _call(folder, "buildah", "commit", "--rm", "--disable-compression", container, target)
 
-    search_path = unpack(PREVIOUS, folder / "previous").replace(str(folder), "")
+    overlay = folder / "previous"
+    search_path = unpack(PREVIOUS, overlay / "previous").replace(str(overlay), "")
+    program = overlay / "opt/vgd/bin/vgd"  # that release has another entry point
+    program.parent.mkdir(parents=True)
+    program.write_text('#!/bin/sh\nexec /opt/vgd/bin/python -P -m vgd_kernel.cli.main "$@"\n')
+    program.chmod(0o755)
     compiling = ("-m", "compileall", "-q", "--invalidation-mode=unchecked-hash", "previous")
     _call(folder, sys.executable, *compiling)
     derive(images["worker"], "pause:1", "--cmd=sleep 86400")
     for target, image in images.items():
         name, older = f"visualgriddev-{target}", f"--env=PYTHONPATH={search_path}"
         derive(image, f"{name}:{TAG}", f"--label=tag={TAG}")
-        derive(image, f"{name}:{PREVIOUS}", older, "previous", "/previous")
+        derive(image, f"{name}:{PREVIOUS}", older, "previous", "/")
 
 
 def _call(folder: Path, *command: str | Path) -> str:
