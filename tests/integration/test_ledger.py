@@ -106,6 +106,7 @@ class Plant:
         self.broker_port, self.scheduler_port = free_port(), free_port()
         self.workers, self.names, self.sent = {}, {}, []
         self.edits = count()
+        self.kills, self.blamed = 0, set()
 
     @contextlib.asynccontextmanager
     async def running(self):
@@ -169,6 +170,7 @@ class Plant:
     # faults
 
     async def end_worker(self, site, number):
+        self.kills += number == signal.SIGKILL
         self.workers[site].send_signal(number)
         await until(lambda: self.workers[site].poll() is not None)
         self.start(site)
@@ -236,15 +238,18 @@ class Plant:
         dead = {node: set() for node in ("meter", *TABLES)}
         for letter in await self.platform.healing.quarantine.messages("plant"):
             assert letter["reason"]
-            assert letter["node"] in dead, letter["reason"]
-            payload = letter["msg"]["payload"]
-            dead[letter["node"]].add(payload if letter["node"] == "meter" else payload["n"])
+            node, payload = letter["node"], letter["msg"]["payload"]
+            if node in dead:
+                dead[node].add(payload if node == "meter" else payload["n"])
+            else:  # a wire blames the one message that was in flight at three crashes
+                assert self.kills >= 3, letter["reason"]
+                self.blamed.add(payload)
         return dead
 
     async def missing(self):
         """Return for each table the numbers that are neither there nor dead letters."""
         dead = await self.dead_letters()
-        expected = set(self.owed()) - {n for n in dead["meter"] if n % BAD_EVERY == 0}
+        expected = set(self.owed()) - self.blamed - {n for n in dead["meter"] if n % BAD_EVERY == 0}
         gaps = {t: expected - dead[t] - {n for n, _ in self.rows(t)} for t in TABLES}
         return {table: sorted(numbers) for table, numbers in gaps.items() if numbers}
 
@@ -263,10 +268,10 @@ class Plant:
                 "%s: %d rows, %d repeats", table, len(numbers), len(numbers) - len(firsts)
             )
             for source in (0, 1):
-                own = [n for n in firsts if n % 2 == source and n not in dead[table]]
+                own = [n for n in firsts if n % 2 == source and n not in dead[table] | self.blamed]
                 assert own == sorted(own), f"the order in {table}"
             assert table != "once" or numbers == firsts
-        good = sum(n % BAD_EVERY != 0 for n in self.owed())
+        good = sum(n % BAD_EVERY != 0 for n in self.owed() if n not in self.blamed)
         total = max(total for table in TABLES for _, total in self.rows(table))
         logger.warning("the running total is %d for %d messages", total, good)
         assert total >= good - self.unwritten_tail(), "the running total has lost messages"

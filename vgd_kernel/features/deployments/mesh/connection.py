@@ -66,16 +66,27 @@ async def splice(near: MeshStream, far: MeshStream) -> int:
     """Copy bytes both ways until one side closes; return the number received from ``far``."""
     counts = {near: 0, far: 0}
 
-    async def pump(source: MeshStream, sink: MeshStream) -> None:
-        with contextlib.suppress(OSError):
-            while (piece := await source.reader.read(256 * 1024)) and not sink.writer.is_closing():
-                counts[source] += len(piece)
+    async def pump(source: MeshStream, sink: MeshStream) -> bool:
+        """Return whether the source has ended, rather than the sink."""
+        while True:
+            try:
+                piece = await source.reader.read(256 * 1024)
+            except OSError:
+                return True
+            if not piece or sink.writer.is_closing():
+                return not piece
+            counts[source] += len(piece)
+            try:
                 sink.writer.write(piece)
                 await sink.writer.drain()
+            except OSError:
+                return False
 
     pumps = [asyncio.ensure_future(pump(*ends)) for ends in ((near, far), (far, near))]
     try:
-        await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)
+        done, others = await asyncio.wait(pumps, return_when=asyncio.FIRST_COMPLETED)
+        if others and not done.pop().result():  # the closed side's last bytes are still to be read
+            await asyncio.wait(others, timeout=FLUSH_LIMIT_S)
         with contextlib.suppress(OSError):  # the last bytes may still wait for a slow link
             async with asyncio.timeout(FLUSH_LIMIT_S):
                 for stream in (near, far):

@@ -6,6 +6,7 @@ import asyncio
 import itertools
 import logging
 import secrets
+import time
 from collections import OrderedDict
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
@@ -55,6 +56,9 @@ MAX_LENT = 10_000
 CLOSE_LIMIT_MS = 500
 """The longest wait on close for the last frames to be sent."""
 
+LEAVE_GRACE_S = 0.3
+"""Time for senders to read Leave; ZeroMQ drops their unread frames when a connection closes."""
+
 FRAME_OVERHEAD = 1.25
 """The ratio of the largest frame to the largest message. A message is packed with others, and a
 numeric table with missing values grows by an eighth when it is repacked without Arrow."""
@@ -101,7 +105,8 @@ class Exchange:
         self._authenticator = authenticator(self._context, authorize)
         max_bytes = int(self._bounds.message_bytes * FRAME_OVERHEAD) + self._bounds.group_bytes
         self._bind = partial(listen, self._context, keys, max_bytes=max_bytes)
-        self._closing = False
+        self.is_closed = False
+        self._close_after_s = 0.0
         self.uplink, self.relay_port = "", 0
         self._open_relay: OpenDetour | None = None
         self._socket = self._listen_at(host, port)
@@ -159,6 +164,8 @@ class Exchange:
 
         def closed() -> None:
             del self._receivers[channel]
+            if channel in self._channels.values():
+                self._close_after_s = time.monotonic() + LEAVE_GRACE_S
 
         life = f"{self._life}/{next(self._numbers)}"
         receiver = Receiver(life, take, reply, self._unpacker, closed)
@@ -349,7 +356,7 @@ class Exchange:
 
         port = self.address.rpartition(":")[2]
         self._socket.close()
-        while not self._closing:
+        while not self.is_closed:
             try:
                 self._socket = self._receive_on(self._bind(self._host, port=port))
             except zmq.ZMQError as error:
@@ -361,10 +368,13 @@ class Exchange:
 
     async def close(self) -> None:
         """Close all wires and the port; unacknowledged messages stay on disk."""
-        self._closing = True
+        if self.is_closed:
+            return
+        self.is_closed = True
         for receiver in tuple(self._receivers.values()):
             receiver.close()
         await self.backlogs.close()
+        await asyncio.sleep(max(0.0, self._close_after_s - time.monotonic()))
         for link in tuple(self._links.values()):
             link.close()
         self._authenticator.close()

@@ -81,6 +81,7 @@ class Uplink:
         self._dialing = asyncio.Lock()
         self._multiplexer: Multiplexer | None = None
         self._tasks, self._links = TaskSet("uplink"), TaskSet("uplink")
+        self._wires = TaskSet("uplink")
 
     def learn_addresses(self, addresses: Iterable[str]) -> None:
         """Remember the public addresses of all servers. A URL would displace all other kinds."""
@@ -96,7 +97,8 @@ class Uplink:
     def _run_thread(self) -> None:
         async def live() -> None:
             await self._closing.wait()
-            await self._links.wait(FLUSH_LIMIT_S)
+            ending = (self._links, self._wires) if self._exchange.is_closed else (self._links,)
+            await asyncio.gather(*(tasks.wait(FLUSH_LIMIT_S) for tasks in ending))
 
         loop = self._loop
         assert loop is not None
@@ -257,7 +259,7 @@ class Uplink:
             self._main.call_soon_threadsafe(self._endpoint.adopt, remote, server)
             adopt(self._links, local, partial(splice, far=far))
         elif name == WIRES:
-            self._tasks.spawn(self._receive_wires(far)).add_done_callback(lambda _: far.abort())
+            self._wires.spawn(self._receive_wires(far)).add_done_callback(lambda _: far.abort())
         else:
             if name.startswith(NOTICE):
                 logger.error("The server rejected this worker: %s", name.removeprefix(NOTICE))
