@@ -133,7 +133,7 @@ async def serve(
         if home is None or not home.is_clone:
             await host.resume()
         while True:
-            async with _listening(options, host, stop, end, membership.move) as endpoint:
+            async with _listening(options, host, end, membership.move, stop) as endpoint:
                 offline.endpoint = endpoint
                 if options.embedded and options.scratch is not None:
                     await asyncio.to_thread(write_card, options.scratch, endpoint.card)
@@ -305,9 +305,9 @@ def _make_host(
 async def _listening(
     options: WorkerOptions,
     host: FlowHost,
-    stop: asyncio.Event,
     on_shutdown: Callable[[], None],
     on_scheduler: Callable[[str], None],
+    stop: asyncio.Event | None = None,
 ) -> AsyncIterator[Endpoint]:
     """Run the endpoint, the heartbeat and the metrics port for the duration of the block."""
     identity, address, home = options.identity, options.host, options.home
@@ -367,7 +367,7 @@ async def _listening(
         heartbeat.stop()
         if endpoint.uplink is not None:
             host.exchange.use_relay(None, options.fixed_pace)
-            if stop.is_set():  # senders must get Leave through the relay, or they count a crash
+            if stop is not None and stop.is_set():  # without Leave, senders would count a crash
                 await host.exchange.close()
             await endpoint.uplink.close()
 
