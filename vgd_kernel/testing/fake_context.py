@@ -209,6 +209,10 @@ class FakeContext(CooperationMixin):
         """Call once, when `advance` is called."""
         self.clock.call_at(self.now(), call, *args)
 
+    def after_start(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
+        """Call once, when `advance` has passed the delay."""
+        self.after(delay_s, call, *args)
+
     def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> Timer:
         """Call once, when `advance` reaches the delay."""
         return self.clock.call_at(self.now() + delay_s, call, *args)

@@ -670,3 +670,58 @@ async def test_logged_objects_reach_the_canvas_as_values(make_palette, prefix):
         await flow.ask("f")
         events = frames.next_frame()["events"]
         assert [event.get("value") for event in events] == [{"t": [21]}, [1], None]
+
+
+@pytest.mark.asyncio
+async def test_the_delay_of_a_python_inject_counts_from_the_start_of_the_runtime(make_palette):
+    entries = [
+        in_runtime("f", "", initialize="node.warn('runtime')"),
+        {"id": "other", "type": "tab", "z": ""},
+        {"id": "i", "type": "inject", "z": "other", "once": True, "wires": [["g"]]},
+        {"id": "g", "type": "function", "z": "other", "func": "node.warn('python')"},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert flow.run.engines()["other"].engine == "python"
+        assert flow.log == ["runtime", "python"]
+        flow.log.clear()
+        for _ in range(2):  # the first inject stops while it waits
+            await flow.run.deploy(flow.run._world.plan.document, "full")
+        await flow.idle()
+        assert flow.log.count("python") == 1
+
+
+@pytest.mark.asyncio
+async def test_only_a_full_deploy_restarts_an_unchanged_broker_in_the_runtime(make_palette):
+    heard = []
+
+    async def serve(reader, writer):
+        writer.write(b"\x20\x02\x00\x00")  # CONNACK
+        while data := await reader.read(4096):
+            heard.extend(re.findall(b"born|closed|sent", data))
+        writer.close()
+
+    server = await asyncio.start_server(serve, "127.0.0.1", 0)
+    broker = {"id": "b", "type": "mqtt-broker", "z": "", "broker": "127.0.0.1"}
+    broker |= {"port": str(server.sockets[0].getsockname()[1])}
+    broker |= {"birthTopic": "life", "birthPayload": "born"}
+    broker |= {"closeTopic": "life", "closePayload": "closed"}
+    entries = [broker, {"id": "m", "type": "mqtt out", "broker": "b"}, in_runtime("f", "", "m")]
+    async with server, make_palette().run(entries) as flow:
+        await until(lambda: heard)
+        await flow.deploy([*entries[:2], in_runtime("f", "return msg", "m")])
+        await flow.ask("f", "sent", topic="a")
+        await flow.run.deploy(flow.run._world.plan.document, "full")
+        await until(lambda: heard.count(b"born") == 2)
+        assert heard == [b"born", b"sent", b"closed", b"born"]
+
+
+@pytest.mark.asyncio
+async def test_a_full_deploy_returns_a_tab_to_python_with_its_context(make_palette):
+    code = "flow.set('n', (flow.get('n') || 0) + 1); return {payload: flow.get('n')}"
+    async with make_palette().run([in_runtime("f", code, "out")]) as flow:
+        await flow.ask("f")
+        await flow.deploy([FUNCTION | {"func": code}])
+        assert "Full deploy" in flow.run.engines()["t"].reason
+        await flow.run.deploy(flow.run._world.plan.document, "full")
+        assert not flow.run.engines()
+        assert (await flow.ask("f"))[0]["payload"] == 2

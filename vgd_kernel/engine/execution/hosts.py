@@ -69,16 +69,19 @@ class Hosts:
         self._services = world.services
         self._placed: tuple[Plan, Islands] | None = None
         self._deploys = 0
+        self._starts: dict[str, int] = {}
         self.islands = Islands()
+        world.when_started = self._when_started
 
     def islands_of(self, plan: Plan, stopped: Collection[str] = ()) -> Islands:
         """Return the part of a plan that this run would give to Node-RED, once some nodes stop."""
-        if self._placed is None or self._placed[0] is not plan:
+        is_full = len(stopped) >= len(self._world.nodes)
+        if self._placed is None or self._placed[0] is not plan or is_full:
             hosted, nodes = self.islands.hosted, self._world.nodes.items()
             holding = {
                 id for id, n in nodes if n.target and is_holding(n.plan) and id not in stopped
             }
-            stateful = holding | _functions(plan, hosted)
+            stateful = set() if is_full else holding | _functions(plan, hosted)
             promises = Guarantees(
                 is_confined=self._is_confined(plan),
                 keeps_state=self._world.commons.persister is not None,
@@ -92,11 +95,13 @@ class Hosts:
             self._placed = plan, choose_engines(plan, promises, self._services)
         return self._placed[1]
 
-    def place(self) -> None:
+    def place(self, starting: Iterable[RunningNode]) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
         plan, contexts, before = self._world.plan, self._world.contexts, self.islands
         self._deploys += 1
         self.islands, known = self.islands_of(plan), set(before.warnings)
+        if self.islands.hosted:
+            self._starts.update((node.id, self._deploys) for node in starting)
         for tab, reason in self.islands.reasons.items():
             if reason != before.reasons.get(tab):
                 self.log("info", engine_note(tab, self.containers().get(tab, ("",))[0], reason))
@@ -178,9 +183,24 @@ class Hosts:
     async def wait_listening(self) -> None:
         """Wait until the host has started its nodes, if they or packages may add routes."""
         kinds = (self._world.plan.nodes[id].builtin_type for id in self.islands.hosted)
-        if self._host is not None and (_LISTENING.intersection(kinds) or self.standing_packages()):
+        if _LISTENING.intersection(kinds) or self.standing_packages():
+            await self._wait_started()
+
+    async def _wait_started(self) -> None:
+        if self._host is not None:
             with suppress(TimeoutError):
-                await asyncio.wait_for(self._host.wait_started(), START_LIMIT_S)
+                async with asyncio.timeout(START_LIMIT_S):
+                    await self._host.wait_started()
+
+    def _when_started(self, node: RunningNode, call: Callable[[], object]) -> None:
+        async def wait() -> None:
+            await self._wait_started()
+            call()
+
+        if self.islands.hosted and isinstance(self._world.clock, LoopClock):
+            self.spawn(wait(), node)
+        else:
+            call()
 
     async def wait_idle(self, timeout_s: float | None) -> bool:
         """Wait until the run and its host are idle; return False on timeout."""
@@ -321,6 +341,9 @@ class Hosts:
     def is_redeployed(self) -> bool:
         return self._deploys > 1
 
+    def start_of(self, id: str) -> int:
+        return self._starts.get(id, 0)
+
     def folder(self) -> FlowFolder:
         folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)
         return folder
@@ -364,8 +387,8 @@ class Hosts:
         """Write a line that belongs to no node."""
         self._world.reports.log(None, level, text)
 
-    def spawn(self, work: Coroutine[Any, Any, None]) -> None:
-        """Keep the run busy while a coroutine runs."""
-        task = self._world.activity.spawn(work, owner="the community node host")
+    def spawn(self, work: Coroutine[Any, Any, None], node: RunningNode | None = None) -> None:
+        """Keep the run busy while a coroutine runs, or until a node stops."""
+        task = self._world.activity.spawn(work, owner=node or "the community node host")
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())

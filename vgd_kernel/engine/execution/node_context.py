@@ -261,6 +261,9 @@ class NodeContext(CooperationMixin):
         """Call later on the loop, once."""
         return self._world.timers.after(self._world.fire(self._node), delay_s, call, args)
 
+    def after_start(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
+        self._world.when_started(self._node, partial(self.after, delay_s, call, *args))
+
     def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> Timer:
         """Call repeatedly on the loop, starting after one interval."""
         return self._world.timers.every(self._world.fire(self._node), interval_s, call, args)

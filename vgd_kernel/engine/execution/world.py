@@ -50,6 +50,7 @@ class World:
         closers: The close handlers of nodes, in order of registration.
         run_closers: Close handlers that outlast deployments, and run when the run stops.
         custody: Tracks the messages whose sources expect an acknowledgement.
+        when_started: Makes a call for a node once Node-RED's runtime has started its nodes.
         stream_observers: The stream observer of each message, by message ID.
         hooks_read_payloads: Returns whether any hook may read payloads.
         holds_messages: Returns whether the debugger has paused any message.
@@ -80,6 +81,7 @@ class World:
     closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
+    when_started: Callable[[RunningNode, Callable[[], object]], None] = field(init=False)
     commons: SharedRunState = field(default_factory=SharedRunState)
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_read_payloads: Callable[[], bool] = bool

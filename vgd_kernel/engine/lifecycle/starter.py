@@ -148,9 +148,9 @@ class Starter:
     def start(self, nodes: Iterable[RunningNode]) -> None:
         """Start nodes, in order; those that raise are left out and reported."""
         self._take_policy()
-        self.hosts.place()
-        late: dict[int, bool] = {}
         in_order = tuple(nodes)
+        self.hosts.place(in_order)
+        late: dict[int, bool] = {}
         for node in in_order:
             if self._may_wait(node, late):
                 node.target = _LazyStart(self, node)

@@ -16,7 +16,6 @@ from vgd_kernel.engine.planning.islands import sends_clones
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, strings_in
-from vgd_kernel.model.runtime.folders import FlowFolder
 
 CORE_PACKAGE = "node-red"
 
@@ -45,7 +44,7 @@ def flat_flow(
         for id in strings_in(pending.pop()):
             if id not in flat and id in entries and entries[id]["type"] in CORE_CONFIGS:
                 is_shared = any(id in strings_in(entries[k]) for k in entries.keys() - marks - {id})
-                flat[id] = _twin(entries[id], view.folder(), is_shared=is_shared)
+                flat[id] = _twin(entries[id], view, is_shared=is_shared)
                 pending.append(flat[id])
     credentials = {id: entries[id].get("credentials") or {} for id in flat}
     nodes = [entry for entry in _in_start_order(flat) if "wires" not in entry]
@@ -118,16 +117,17 @@ def _place(entry: Entry) -> Entry:
     return {"z": entry.get("z") or NO_TAB, "x": x, "y": y, "wires": entry["wires"], **group}
 
 
-def _twin(entry: Entry, folder: FlowFolder, *, is_shared: bool) -> Entry:
+def _twin(entry: Entry, view: RunView, *, is_shared: bool) -> Entry:
     twin = {key: value for key, value in entry.items() if key not in _LEFT_OUT}
     secrets = hashlib.sha256(repr(entry.get("credentials")).encode()).hexdigest()
     twin["_vgd"] = {
         "package": CORE_PACKAGE,
         "set": entry["type"],
-        "start": secrets,
+        "start": [view.start_of(entry["id"]), secrets],
         "uses": ["tls"],
     }
     if entry["type"] == "tls-config":  # Node.js runs in another folder
+        folder = view.folder()
         files = {key: str(twin.get(key) or "").strip() for key in ("cert", "key", "ca", "p12")}
         twin |= {
             key: str(Path(folder.locate(path)).absolute()) for key, path in files.items() if path

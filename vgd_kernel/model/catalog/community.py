@@ -142,6 +142,9 @@ class RunView(Protocol):
     def is_redeployed(self) -> bool:
         """Return whether the run has had a deploy since it started."""
 
+    def start_of(self, id: str) -> int:
+        """Return a number that changes whenever a node restarts."""
+
     def folder(self) -> FlowFolder:
         """Return the folder of the run."""
 

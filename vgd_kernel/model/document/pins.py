@@ -110,7 +110,7 @@ class Pinned(Node):
                 receive({"_msgid": ctx.new_id()})
 
         if self.at_start:
-            ctx.after(_START_DELAY_S, begin)
+            platform(ctx).after_start(_START_DELAY_S, begin)
         return receive
 
 

@@ -120,6 +120,9 @@ class PlatformContext(Context, Protocol):
     def next(self, call: Callable[..., None], *args: Any) -> None:
         """Schedule a call ahead of all queued work, so that a continuation keeps its turn."""
 
+    def after_start(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
+        """Call once, after a delay that counts from when the nodes of both engines have started."""
+
     def press(self) -> Callable[[], None]:
         """Pause the flow's sources as if its queue were full, if its policy is to wait.
 

@@ -229,7 +229,7 @@ class Inject(Node):
             repeat()
             return
         for call in (tick, repeat):
-            ctx.after(number(self.onceDelay) or 0.1, call)
+            platform(ctx).after_start(number(self.onceDelay) or 0.1, call)
 
 
 def check_payload(config: Inject) -> Inject:

@@ -97,9 +97,9 @@ class NotebookVariable(Node):
             try:
                 first["payload"] = read()
             except FlowError as error:
-                ctx.after(_START_DELAY_S, ctx.error, error, first)
+                platform(ctx).after_start(_START_DELAY_S, ctx.error, error, first)
             else:
-                ctx.after(_START_DELAY_S, ctx.send, first)
+                platform(ctx).after_start(_START_DELAY_S, ctx.send, first)
         return receive
 
 
