@@ -385,7 +385,6 @@ async def test_polars_finds_the_files_of_its_caller_wherever_its_threads_are(lau
     [
         ("duckdb.read_csv", 1),
         ("duckdb.connect().read_csv", 0),
-        ("joblib.Parallel(2)", 1),
         ("pl.sql", 1),
     ],
 )
@@ -475,8 +474,8 @@ import joblib, own_code
 @pytest.mark.integration
 @pytest.mark.parametrize(
     ("code", "run_in"),
-    [(POOL, "thread"), (POOL, "process"), (JOBLIB, "process")],
-    ids=["spawn in a thread", "spawn in a process", "joblib"],
+    [(POOL, "thread"), (POOL, "process"), (JOBLIB, "thread"), (JOBLIB, "process")],
+    ids=["spawn in a thread", "spawn in a process", "joblib in a thread", "joblib in a process"],
 )
 async def test_a_process_pool_imports_from_the_folder(launch, root, monkeypatch, code, run_in):
     monkeypatch.syspath_prepend(root)
@@ -486,6 +485,56 @@ async def test_a_process_pool_imports_from_the_folder(launch, root, monkeypatch,
         )
     flows = [await launch(name, python("result", code, run_in=run_in)) for name in ("a", "b[1]")]
     assert [await flow.ask() for flow in (*flows, flows[0])] == ["a", "b", "a"]
+
+
+@pytest.mark.starts("python")
+@per_thread
+@pytest.mark.integration
+async def test_the_users_joblib_keeps_its_own_workers(launch, root):
+    import joblib
+
+    code = "joblib.Parallel(2)([joblib.delayed(os.getcwd)()])[0]"
+    flow = await launch("a", python(code, "import joblib, os", run_in="thread"))
+    try:
+        assert await flow.ask() == str(root / "a")
+        assert joblib.Parallel(2)([joblib.delayed(os.getcwd)()]) == [str(root)]
+    finally:
+        joblib.externals.loky.get_reusable_executor().shutdown()
+
+
+@pytest.mark.parametrize("has_bytecode", [True, False])
+async def test_a_module_that_was_saved_before_its_import_stays(
+    launch, root, monkeypatch, has_bytecode
+):
+    monkeypatch.syspath_prepend(root)
+    monkeypatch.setattr(sys, "dont_write_bytecode", not has_bytecode)
+    import own_code
+
+    try:
+        own_code.PLACE = "set"
+        flow = await launch("", python("own_code.PLACE", "import own_code"), shares_modules=True)
+        assert await flow.ask() == "set"
+        assert len(flow.logs) == (not has_bytecode)
+    finally:
+        del sys.modules["own_code"]
+
+
+async def test_autoreload_keeps_its_module(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    monkeypatch.setitem(sys.modules, "IPython.extensions.autoreload", os)
+    node = python("own_code.PLACE", "import own_code")
+    assert await (await launch("", node, shares_modules=True)).ask() == "root"
+    module = sys.modules["own_code"]
+    (root / "own_code.py").write_text("PLACE = 'edited'")
+    os.utime(root / "own_code.py", (time.time() + 1,) * 2)
+    assert await (await launch("", node, shares_modules=True)).ask() == "edited"
+    assert sys.modules.pop("own_code") is module
+
+
+async def test_a_folder_late_on_sys_path_has_its_own_modules(launch, root, monkeypatch):
+    monkeypatch.setattr(sys, "path", [str(root), *sys.path, "a"])
+    flow = await launch("a", python("own_code.PLACE", "import own_code"), shares_modules=True)
+    assert await flow.ask() == "a"
 
 
 @pytest.mark.parametrize(

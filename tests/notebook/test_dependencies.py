@@ -329,3 +329,26 @@ def test_a_table_is_copied_with_its_labels_and_dtypes():
         is_frame = value.ndim == 2
         check = pd.testing.assert_frame_equal if is_frame else pd.testing.assert_series_equal
         check(names["copy"], value, check_exact=True, check_freq=False)
+
+
+IS_COMPLETE = pd.Series([1]).notna().all()
+LATEST = pd.Series(pd.to_datetime(["2024-01-31"]).as_unit("ns")).to_numpy().max()
+
+
+def test_a_numpy_scalar_behaves_as_in_the_notebook():
+    def check(msg):
+        return {"payload": [bool(~IS_COMPLETE), str(LATEST)]}
+
+    flow = Flow()
+    flow.inject().python(check).debug()
+    assert flow.call({})["payload"] == check({})["payload"]
+
+
+def test_a_node_does_not_change_what_the_caller_sent():
+    flow, rows = Flow(), [1]
+    flow.inject().python("msg['payload'].append(2)\nreturn msg", name="change").debug()
+    with flow.run() as run:
+        assert run.call(rows)["payload"] == [1, 2]
+        run.send("change", rows)
+        run.wait()
+    assert rows == [1]

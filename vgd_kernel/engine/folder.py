@@ -37,7 +37,8 @@ from vgd_kernel.engine.folder_modules import (
     FolderModules,
     RunFinder,
     path_for_child,
-    refresh_shared,
+    separate_joblib,
+    shared_modules,
 )
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
@@ -112,7 +113,10 @@ class RunFolder:
         self._descriptors: dict[Path, int] = {}
         self._warned: set[str] = set()
         self._id = os.urandom(8).hex()
-        self._is_shared = shares_modules and any(Path(e).resolve() == path for e in sys.path)
+        is_on_path = shares_modules and any(Path(e).resolve() == path for e in sys.path)
+        # with a helpers.py in both folders, the process's may be the wrong one
+        twins = (place / file.name for place in self.former for file in path.glob("*.py"))
+        self._is_shared = is_on_path and not any(map(Path.exists, twins))
 
     @classmethod
     def of_file(cls, file: Path | None, *, shares_modules: bool = False) -> Self:
@@ -320,6 +324,8 @@ class RunFolder:
     def _leave(self, outer: Any, before: str, inside: str) -> None:
         current.folder = outer
         self.aliases.__exit__()
+        if self._is_shared:
+            shared_modules(self.path).note_imports()
         patches.runs.release()
         if self.mark is not None:
             self.mark(getattr(outer, "label", ""))
@@ -353,6 +359,7 @@ class RunFolder:
         if self.modules is not None:
             patches.runs.apply(patches.import_finder, RunFinder)
             patches.runs.apply(patches.spawn_search_path, path_for_child)
+            separate_joblib()
 
     def path_to_open(self, name: str, mode: str) -> str:
         if self._directory != self._home:  # the code has changed its directory
@@ -416,7 +423,7 @@ class RunFolder:
         self.prepare_code()
         self.python_names()
         if self._is_shared:
-            refresh_shared(self.path)
+            shared_modules(self.path).refresh(self.warn)
         if loop.get_task_factory() is None:
             loop.set_task_factory(_create_task)
             loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))
@@ -475,34 +482,12 @@ def load_portable(work: bytes, *place: Any) -> Callable[[Any], Any]:
         nonlocal function
         if not is_remote and folder.directory.is_dir():  # the process does one thing at a time
             os.chdir(folder.directory)
-        with folder.entered(), contextlib.nullcontext() if is_remote else _owning_process(folder):
+        with folder.entered():
             folder.python_names()
             function = function or pickle.loads(work)  # noqa: S301 - from our own process or client
             return function(value)
 
     return perform
-
-
-_last_owner: list[RunFolder] = []
-
-
-@contextlib.contextmanager
-def _owning_process(folder: RunFolder) -> Iterator[None]:
-    """Let the processes that libraries start meanwhile, such as joblib's, be those of one run."""
-    if _last_owner not in ([], [folder]) and (loky := sys.modules.get("joblib.externals.loky")):
-        loky.get_reusable_executor().shutdown(kill_workers=True)
-    _last_owner[:] = [folder]
-    folder.python_names()
-    if folder.modules is None:
-        yield
-        return
-    original = sys.path.copy()
-    folder.modules.search_path.export()
-    try:
-        yield
-    finally:
-        folder.modules.refresh()
-        folder.modules.search_path.withdraw(original)
 
 
 @functools.lru_cache(64)

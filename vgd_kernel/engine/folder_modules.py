@@ -13,6 +13,7 @@ also has its own `sys.path`, so that the project folders which it adds are priva
 from __future__ import annotations
 
 import builtins
+import contextlib
 import importlib
 import os
 import re
@@ -21,6 +22,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cache
 from importlib import machinery
 from importlib.util import cache_from_source, find_spec, module_from_spec, resolve_name
 from pathlib import Path
@@ -28,7 +30,7 @@ from types import ModuleType
 from typing import Any
 
 from vgd_kernel.model.runtime.folders import NO_FOLDER, current
-from vgd_kernel.system import thread_directory
+from vgd_kernel.system import patches, thread_directory
 
 _LOADERS = (
     (machinery.ExtensionFileLoader, machinery.EXTENSION_SUFFIXES),
@@ -39,8 +41,6 @@ _aliases_lock = threading.RLock()
 _alias_users: dict[str, set[Aliases]] = {}
 _process_modules: dict[str, ModuleType] = {}
 """The process's own modules whose place in `sys.modules` an alias has taken."""
-
-_refreshed_s: dict[Path, float] = {}
 
 
 class Aliases:
@@ -119,12 +119,15 @@ class SearchPath:
         self.folders = folders
         self.first: list[Path] = []
         self.last: list[Path] = []
-        self._exported: list[str] | None = None
-        home = folders[1] if len(folders) > 1 else thread_directory.directory()
-        self._initial = [entry and os.path.join(home, entry) for entry in map(str, sys.path)]  # noqa: PTH118
+        self._home = Path(folders[1] if len(folders) > 1 else thread_directory.directory())
+        self._initial = self.of_process()
         self._seen = self._initial.copy()
         self.sys = _RunSys("sys")
         self.sys.path = self._initial.copy()
+
+    def of_process(self) -> list[str]:
+        """Return the real `sys.path`, whose relative entries do not start at the flow's folder."""
+        return [entry and str(self._home / entry) for entry in map(str, sys.path)]
 
     def update(self) -> bool:
         """Take over what the code has changed; return whether there was anything."""
@@ -144,8 +147,6 @@ class SearchPath:
             elif str(path) not in sys.path:
                 sys.path.insert(0 if is_first else len(sys.path), str(path))
         self.first, self.last = first, last
-        if self._exported is not None:
-            sys.path[:] = self._exported = self.for_child()
         return True
 
     def _is_in_project(self, path: Path) -> bool:
@@ -158,15 +159,7 @@ class SearchPath:
         """Return the `sys.path` with which another process finds the run's modules."""
         installed = list(filter(_is_installation, sys.path))
         own = (self.folders[0], *self.last, *self.folders[1:])
-        return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *sys.path))))
-
-    def export(self) -> None:
-        """Make the real `sys.path` follow this one, in a process that the run has to itself."""
-        sys.path[:] = self._exported = self._exported or self.for_child()
-
-    def withdraw(self, original: list[str]) -> None:
-        """Undo `export`, and remember the entries that libraries have added since."""
-        self._exported, sys.path[:] = sys.path.copy(), original
+        return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *self.of_process()))))
 
 
 def _is_installation(entry: str) -> bool:
@@ -264,8 +257,10 @@ class FolderModules:
         return home
 
     def _is_installed(self, name: str, *, or_on_path: bool) -> bool:
-        own = (*self._folders, *self.search_path.first, *self.search_path.last)
-        others = [entry for entry in sys.path if entry and Path(entry) not in own]
+        own = {*self._folders, *self.search_path.first, *self.search_path.last}
+        others = [
+            e for e in self.search_path.of_process() if e and not {Path(e), Path(e).resolve()} & own
+        ]
         others = others if or_on_path else list(filter(_is_installation, others))
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
@@ -287,7 +282,9 @@ class FolderModules:
         if not self.has(absolute):
             if absolute in _alias_users and absolute not in _process_modules:  # another run's
                 raise ModuleNotFoundError(f"No module named {absolute!r}", name=absolute)
-            return builtins.__import__(name, globals, locals, fromlist or (), level)
+            module = builtins.__import__(name, globals, locals, fromlist or (), level)
+            separate_joblib()
+            return module
         module = self.load(absolute)
         if not fromlist:
             return self.load(absolute.partition(".")[0])
@@ -389,18 +386,36 @@ def _modules_with(name: str) -> FolderModules | None:
 
 def _modules_of_thread(name: str) -> FolderModules | None:
     """Find the run whose node has started this thread, as process pools do, by its directory."""
-    runs = (aliases.modules for aliases in tuple(_alias_users.get(name, ())))
-    modules = next((m for m in runs if m and m.is_in(thread_directory.directory())), None)
+    modules = _in_this_directory(tuple(_alias_users.get(name, ())))
     # cloudpickle sends what it cannot find by value, which joblib's shared workers need
     frames = traceback.walk_stack(sys._getframe()) if modules else ()
     is_by_value = any(frame.f_globals.get("__package__") == "cloudpickle" for frame, _ in frames)
     return None if is_by_value else modules
 
 
+def _in_this_directory(users: Iterable[Aliases]) -> FolderModules | None:
+    runs = (aliases.modules for aliases in users)
+    return next((m for m in runs if m and m.is_in(thread_directory.directory())), None)
+
+
+def _current_modules() -> FolderModules | None:
+    return getattr(current.folder, "modules", None)
+
+
 def path_for_child() -> list[str] | None:
     """Return the `sys.path` for a Python process that the current run starts."""
-    modules: FolderModules | None = getattr(current.folder, "modules", None)
+    modules = _current_modules()
+    if current.folder is NO_FOLDER and threading.current_thread() is not threading.main_thread():
+        with _aliases_lock:  # a pool replaces workers in a thread of its own
+            modules = _in_this_directory(set().union(*_alias_users.values()))
     return None if modules is None else modules.search_path.for_child()
+
+
+def separate_joblib() -> None:
+    """Give each run its own joblib workers, once that library is imported."""
+    is_imported = hasattr(sys.modules.get("joblib"), "Parallel")
+    if is_imported and patches.joblib_workers not in patches.runs:
+        patches.runs.apply(patches.joblib_workers, _current_modules, path_for_child)
 
 
 class _Alias(ModuleType):
@@ -512,30 +527,77 @@ def _imported_from(folder: Path) -> dict[str, Path]:
     return files
 
 
-def refresh_shared(folder: Path) -> None:
-    """Forget the modules of a folder on `sys.path` that changed since their import."""
-    since_s, _refreshed_s[folder] = _refreshed_s.get(folder), time.time()
-    files = _imported_from(folder)
-    edited = [file for file in files.values() if _is_edited(file, since_s)]
-    for file in edited:
-        for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
-            cached.unlink(missing_ok=True)
-    if edited:
-        for name in _with_importers(files, edited):
-            del sys.modules[name]
-    importlib.invalidate_caches()
+class SharedModules:
+    """Keeps the modules of a folder on `sys.path` current; runs share them with the process."""
 
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._seen: dict[str, tuple[object, float]] = {}  # the spec, and when it was current
+        self._count = 0
 
-def _is_edited(file: Path, last_run_s: float | None) -> bool:
-    modified_s = _modified_s(file)
-    if last_run_s is not None:
-        return modified_s > last_run_s
-    # an import writes the bytecode if it is outdated
-    if file.suffix != ".py" or modified_s <= _modified_s(Path(cache_from_source(str(file)))):
+    def note_imports(self) -> None:
+        """Remember the modules that a node has just imported."""
+        if len(sys.modules) != self._count:
+            self._count = len(sys.modules)
+            for name, file in _imported_from(self._folder).items():
+                if name not in self._seen and not _is_newer_than_bytecode(file):
+                    self._seen[name] = _spec_of(name), time.time()
+
+    def refresh(self, warn: Callable[[str], None]) -> None:
+        """Have the modules that changed since their import, and their importers, loaded again."""
+        files = _imported_from(self._folder)
+        edited = [file for name, file in files.items() if self._is_edited(name, file, warn)]
+        for file in edited:
+            for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
+                cached.unlink(missing_ok=True)
+        importlib.invalidate_caches()
+        stale = _with_importers(files, edited) if edited else []
+        # %autoreload loses track of a module that is replaced, and its user wants updates in place
+        if "IPython.extensions.autoreload" in sys.modules:
+            with contextlib.suppress(Exception):  # the node's own import reports it
+                for name in sorted(stale, key=list(sys.modules).index):  # importers finish last
+                    importlib.reload(sys.modules[name])
+                stale = []
+        for name in stale:
+            sys.modules.pop(name, None)
+        self._seen, self._count = {}, 0
+        self.note_imports()
+
+    def _is_edited(self, name: str, file: Path, warn: Callable[[str], None]) -> bool:
+        spec, current_s = self._seen.get(name, (None, 0.0))
+        modified_s = _modified_s(file)
+        if current_s and (spec is _spec_of(name) or modified_s <= current_s):
+            return modified_s > current_s
+        if file.suffix != ".py":
+            return False
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        # The user has imported it at an unknown time, but an import updates the bytecode.
+        if modified_s <= max(_compiled_s(file), psutil.Process().create_time()):
+            return False
+        if _is_newer_than_bytecode(file):
+            return True
+        warn(
+            f"{file} was saved after Python started. If you had imported it before that, the flow "
+            f"uses the old code; call importlib.reload({name})."
+        )
         return False
-    import psutil  # type: ignore[import-untyped]  # it has no types
 
-    return bool(modified_s > psutil.Process().create_time())
+
+shared_modules = cache(SharedModules)
+
+
+def _compiled_s(file: Path) -> float:
+    return _modified_s(Path(cache_from_source(str(file))))
+
+
+def _is_newer_than_bytecode(file: Path) -> bool:
+    return not sys.dont_write_bytecode and 0 < _compiled_s(file) < _modified_s(file)
+
+
+def _spec_of(name: str) -> object:
+    """Return a module's spec, which a reload replaces."""
+    return getattr(sys.modules.get(name), "__spec__", None)
 
 
 def _modified_s(file: Path) -> float:

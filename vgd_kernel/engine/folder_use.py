@@ -26,10 +26,8 @@ from vgd_kernel.system import patches, thread_directory
 
 ResultT = TypeVar("ResultT")
 
-_SHARED_POOL = re.compile(
-    r"\b(?:duckdb\.(?!connect\b)\w+|Parallel|pl\.sql|SQLContext|PartitionBy)(?=\()"
-)
-"""Calls of DuckDB, joblib and polars that leave relative paths to workers of the whole process."""
+_SHARED_POOL = re.compile(r"\b(?:duckdb\.(?!connect\b)\w+|pl\.sql|SQLContext|PartitionBy)(?=\()")
+"""Calls of DuckDB and polars that leave relative paths to workers of the whole process."""
 
 
 class FolderUse:

@@ -439,9 +439,11 @@ class Literals:
             return f"{self._module('pandas')}.{value!r}"
         if home == "numpy" and getattr(value, "dtype", None) is not None:
             items = self._text(value.tolist(), depth)
-            if value.shape == ():
-                return items
-            return f'{self._module("numpy")}.array({items}, dtype="{value.dtype}")'
+            is_scalar = value.shape == ()
+            if is_scalar and (value.dtype.kind in "iuSU" or value.dtype.name == "float64"):
+                return items  # the others behave unlike Python's: ~True is -2
+            text = f'{self._module("numpy")}.array({items}, dtype="{value.dtype}")'
+            return f"{text}[()]" if is_scalar else text
         if kind in ("DataFrame", "Series"):
             return self._of_frame(value, depth)
         raise NoLiteralError(f"is a {type(value).__module__}.{kind}")

@@ -23,6 +23,7 @@ from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any
+from weakref import WeakKeyDictionary
 
 if TYPE_CHECKING:
     import apsw
@@ -227,20 +228,64 @@ def import_finder(finder: Any) -> Iterator[None]:
     sys.meta_path = [other for other in sys.meta_path if other is not finder]
 
 
-def spawn_search_path(search_path: Callable[[], list[str] | None]) -> AbstractContextManager[None]:
+def spawn_search_path(
+    search_path: Callable[[], list[str] | None], module: str = "multiprocessing.spawn"
+) -> AbstractContextManager[None]:
     """Give the processes that `multiprocessing` spawns a function's `sys.path`, unless it is None.
 
     Condition: as for `import_finder`. Reason: they would import another folder's ``helpers.py``.
     """
-    from multiprocessing import spawn
-
+    spawn = importlib.import_module(module)
     original = spawn.get_preparation_data
 
-    def get_preparation_data(name: str) -> dict[str, Any]:
-        data = original(name)
+    def get_preparation_data(*arguments: Any, **named: Any) -> dict[str, Any]:
+        data: dict[str, Any] = original(*arguments, **named)
         return data | {"sys_path": search_path() or data["sys_path"]}
 
     return _replaced(spawn, "get_preparation_data", get_preparation_data)
+
+
+@contextmanager
+def joblib_workers(
+    owner: Callable[[], object | None], search_path: Callable[[], list[str] | None]
+) -> Iterator[None]:
+    """Give each owner its own pool of joblib workers; None stands for the rest of the process.
+
+    Condition: as for `import_finder`, and joblib is imported. Reason: it has one pool for each
+    process, whose workers keep the directory and the modules of whoever used it first.
+    """
+    backends = sys.modules["joblib._parallel_backends"]
+    original = getattr(backends, "get_memmapping_executor", None)
+    if original is None:  # JOBLIB_MULTIPROCESSING=0
+        yield
+        return
+    loky = vars(sys.modules["joblib.externals.loky.reusable_executor"])
+    slots = (
+        (loky, "_executor"),
+        (loky, "_executor_kwargs"),
+        (vars(sys.modules["joblib.executor"]), "_executor_args"),
+    )
+    pools: WeakKeyDictionary[object, list[Any]] = WeakKeyDictionary()
+
+    def swap(values: list[Any]) -> None:
+        for index, (names, name) in enumerate(slots):
+            names[name], values[index] = values[index], names[name]
+
+    def get_executor(*arguments: Any, **named: Any) -> Any:
+        with loky["_executor_lock"], ExitStack() as undo:
+            if (key := owner()) is not None:
+                swap(own := pools.setdefault(key, [None] * len(slots)))
+                undo.callback(swap, own)
+            return original(*arguments, **named)
+
+    with (
+        _replaced(backends, "get_memmapping_executor", get_executor),
+        spawn_search_path(search_path, "joblib.externals.loky.backend.spawn"),
+    ):
+        yield
+    for executor, *_ in tuple(pools.values()):
+        if executor is not None:
+            executor.shutdown(wait=False)
 
 
 @contextmanager
@@ -332,7 +377,7 @@ def without_httpx_command() -> Iterator[None]:
         yield
     finally:
         if is_first:
-            del modules["httpx._main"]
+            modules.pop("httpx._main", None)
         if is_first and "httpx" in modules:
             modules["httpx"].main = lambda *a, **k: importlib.import_module("httpx._main").main(
                 *a, **k

@@ -57,6 +57,9 @@ class Python(Node):
     **Files and imports**: relative paths are resolved against the flow's folder (`node.folder`),
     and `import helpers` finds `helpers.py` there. A new run or deployment loads a changed module.
 
+    **A notebook's function** brings along copies of the variables that it uses, as they were when
+    the node was added. Its imports follow the rule above.
+
     **Packages**: declare them in a *python environment* node.
 
     **Errors**: a *catch* node can handle exceptions that the code raises.

@@ -15,6 +15,7 @@ from typing import IO, Any
 from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy.pickling import Parts, pack, read_parts, unpack, write_parts
 from vgd_kernel.services.heavy.work import folder_of_work, load_work, perform
+from vgd_kernel.system import patches
 from vgd_kernel.system.signals import INTERRUPT, handle_signal
 
 
@@ -29,6 +30,7 @@ def main() -> None:
         sys.path[:] = unpack(read_parts(requests))
     except EOFError:  # the parent is gone
         return
+    patches.runs.acquire()  # or joblib would start new workers for every message
     waiting: SimpleQueue[Parts] = SimpleQueue()
     threading.Thread(target=_listen, args=(requests, waiting), daemon=True).start()
     while True:
