@@ -45,6 +45,7 @@ def test_loose_equality_is_javascripts(left: Any, right: Any, equal: bool) -> No
     [
         (1, 2, True), ("10", "9", True), ("10", 9, False), (None, 1, True), (UNDEFINED, 1, None),
         ("x", 1, None), (MOMENT, MOMENT, False), ("a", "b", True), (False, True, True),
+        ("\U0001f525", "\uffee", True), ("\uffee", "\U0001f525", False),
     ],
 )  # fmt: skip
 def test_less_is_javascripts(left: Any, right: Any, less: bool | None) -> None:

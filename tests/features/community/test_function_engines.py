@@ -725,3 +725,13 @@ async def test_a_full_deploy_returns_a_tab_to_python_with_its_context(make_palet
         await flow.run.deploy(flow.run._world.plan.document, "full")
         assert not flow.run.engines()
         assert (await flow.ask("f"))[0]["payload"] == 2
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("prefix", ["", "this;"])
+async def test_an_unknown_store_is_the_default_with_one_warning(make_palette, prefix):
+    code = f"{prefix} flow.set('a', 1, 'file'); return {{payload: flow.get('a')}}"
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        for _ in range(2):
+            assert (await flow.ask("f"))[0]["payload"] == 1
+        assert ["Unknown context store" in line for line in flow.log] == [True]

@@ -182,7 +182,7 @@ class Effects:
         """Set a property, which is an index if it has no name."""
         kinds = {each.partition(" ")[0] for each in objects}
         if name not in ("", "length") and kinds & {"array", "Buffer", "Date"}:
-            raise UnprovenError(name, "the property `{}` of an array, buffer or date")
+            raise UnprovenError(name, "the property `{}` of what may be an array, buffer or date")
         self.rewritten |= SCALAR if name else objects
         self.changed |= objects
         self._store(objects, value)

@@ -22,7 +22,7 @@ import msgspec
 
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue, SymbolValue
-from vgd_kernel.model.js.text import from_code_units
+from vgd_kernel.model.js.text import code_units, from_code_units
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.table_values import native_list, native_value
 
@@ -326,7 +326,7 @@ def less(left: Any, right: Any) -> bool | None:
     """Return ``left < right`` by JavaScript's rules, None when one of them is not a number."""
     first, second = _ordered(left), _ordered(right)
     if isinstance(first, str) and isinstance(second, str):
-        return first < second
+        return code_units(first) < code_units(second)
     one, two = to_number(first), to_number(second)
     if math.isnan(one) or math.isnan(two):
         return None

@@ -567,6 +567,8 @@ class JavaScriptFunction:
                 self._ctx.error(error, rest[2])
             case "l":
                 self._ctx.log(LoggedValue.of(*rest[1:]), level=rest[0])
+            case "N":  # warns of an unknown store
+                self._ctx.context("global").keys(store=rest[0])
             case "u":
                 self._cleared = False
                 self._ctx.status(**status_arguments(rest[0]))

@@ -13,6 +13,7 @@ const isPlainKey = key =>
 function store(self, scope) {
   const levels = (self.spec.places[scope] ?? []).map(stores => stores.map(placeOf)),
     usual = levels[0]?.[0],
+    unknown = new Set(),
     { stores } = self.spec;
   const callback = args => {
     const done = typeof args.at(-1) === 'function' ? args.pop() : args[2];
@@ -27,6 +28,8 @@ function store(self, scope) {
   // Returns null where there is no flow above.
   const locate = (parents, storeName) => {
     refresh(self);
+    if (storeName && !stores.includes(storeName) && unknown.size < unknown.add(storeName).size)
+      report(self, 'N', String(storeName));
     const index = Math.max(0, stores.indexOf(storeName)),
       place = levels[parents]?.[index],
       isGlobal = scope === 'global' || (parents > 0 && !self.spec.inSubflow);
