@@ -1,4 +1,4 @@
-"""Appends times to SQLite in the format that a column already uses. Exported scripts get a copy.
+"""Fits times and decimals to the columns that SQLite already has. Exported scripts get a copy.
 
 SQLite compares times as text, so a second format would defeat unique keys, groups and sorting.
 """
@@ -6,11 +6,17 @@ SQLite compares times as text, so a second format would defeat unique keys, grou
 from __future__ import annotations
 
 import re
+from decimal import Decimal
 from typing import Any
 
 ISO_TIME = re.compile(r"(\d{4}-\d\d-\d\d)([T ]?)([\d:.]*)(Z|[+-][\d:]+|)")
 MIDNIGHT = "00:00:00.000000000"
 DAY = "0000-00-00"
+
+
+def fits_float(value: Decimal | None) -> bool:
+    """Return whether a float preserves all digits of a decimal."""
+    return value is None or not value.is_finite() or Decimal(repr(float(value))) == value
 
 
 def stored_time(database: Any, table: str, name: str) -> Any:

@@ -121,7 +121,8 @@ def test_mixing_types_warns_if_it_changes_values():
 def test_filling_warns_if_it_rounds_filled_cells(action):
     rule = {"action": action, "columns": ["w", "price", "big", "small"]}
     _, warnings = CleanTable(rules=[rule]).apply(TABLE)
-    assert [warning.split('"')[1] for warning in warnings] == ["w", "big"]
+    assert [warning.split('"')[1] for warning in warnings] == ["w", "price", "big"]
+    assert ["rounded" in warning for warning in warnings] == [True, False, True]
 
 
 def test_excel_warns_of_rounded_decimals():

@@ -38,10 +38,12 @@ async def convert_payload(msg: Message, *, keeps_arrow: bool) -> None:
         return
     from vgd_kernel.features.tables.nodes._helpers import arrow_columns  # imports pandas
 
-    if not arrow_columns.held_columns(frame):
+    held = arrow_columns.held_columns(frame)
+    arrays = (frame.iloc[:, at].array.__arrow_array__() for at in held if "date" in str(held[at]))
+    if not held:
         if frame.attrs.get(arrow_columns.ARROW_TYPES) == "":
             del frame.attrs[arrow_columns.ARROW_TYPES]
-    elif keeps_arrow:
+    elif keeps_arrow and not any(map(arrow_columns.has_far_dates, arrays)):  # no repr
         frame.attrs[arrow_columns.ARROW_TYPES] = ""
     else:
         msg["payload"] = await asyncio.to_thread(arrow_columns.as_objects, frame)

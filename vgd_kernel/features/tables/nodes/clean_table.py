@@ -298,6 +298,8 @@ def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> s
     if is_rounded:
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
+    elif is_decimal(table, name):
+        table.warn(f'Column "{name}" became floats. To keep its decimals, fill it with a value.')
     exact = table.column(name) if is_arrow_decimal(table, name) else code
     return f'as_type({exact}, "float64")'
 

@@ -7,7 +7,7 @@ gets excerpts that have nulls in the same columns, and decides the dtypes itself
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from itertools import islice
+from itertools import chain, islice
 from pathlib import Path
 from typing import Any
 
@@ -15,7 +15,12 @@ import polars as pl
 import pyarrow as pa
 from pyarrow import parquet
 
-from vgd_kernel.features.tables.nodes._formats.files import INTERVAL, int96_unit, read_file
+from vgd_kernel.features.tables.nodes._formats.files import (
+    INTERVAL,
+    int96_unit,
+    read_file,
+    utc_times,
+)
 from vgd_kernel.features.tables.nodes._formats.options import Options, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import folder_name, value_text
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
@@ -57,6 +62,7 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
                 excerpt = file.at(scratch / "excerpt.parquet")
                 parquet.write_table(_excerpt(source, nulls), excerpt.path, compression="none")
                 excerpts[pattern] = excerpt, read_file(excerpt, options)
+                excerpts[pattern][1].warnings += utc_times(source.metadata)
             rows += count
     names = [name for name, _ in columns or ()]
     stored = pl.scan_parquet(files[0].path, glob=False, hive_partitioning=False).collect_schema()
@@ -142,10 +148,9 @@ def _excerpt(source: Any, nulls: Sequence[int]) -> Any:
     columns = []
     first = next(source.iter_batches(SAMPLE_ROWS, use_threads=False))
     for name, column, null_count in zip(schema.names, first.columns, nulls, strict=True):
-        value = column[:1] if null_count == count else column.drop_null()[:1]
-        if not len(value):
-            later = (batch[name].drop_null() for batch in source.iter_batches(columns=[name]))
-            value = next(filter(len, later), column)[:1]
+        later = (x[name] for x in source.iter_batches(columns=[name])) if null_count < count else ()
+        part = next((x for x in chain([column], later) if x.null_count < len(x)), column)
+        value = part.slice(max(0, part.is_valid().index(True).as_py()), 1)  # views have no filter
         columns.append(
             pa.concat_arrays([column, value, pa.nulls(1, column.type) if null_count else value])
         )

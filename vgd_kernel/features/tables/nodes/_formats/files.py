@@ -38,7 +38,7 @@ from vgd_kernel.features.tables.nodes._formats.records import read_database, rea
 from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import PLAIN_TYPES, from_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
@@ -181,6 +181,11 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         raise  # Arrow's is also an ArrowException, but the file is not to blame
     except (pa.ArrowException, OSError, ValueError, TypeError, KeyError) as error:
         raise TableError(f"it is not a complete {format.title()} file ({error}).") from None
+    if format == "parquet":
+        reading.warnings += utc_times(parquet.read_metadata(source.path))
+    for field in table.schema:
+        if plain := PLAIN_TYPES.get(str(field.type)):
+            reading.notes.append(f"Column {quoted(field.name)} is {field.type}, read as {plain}.")
     keys = [key.decode(errors="replace") for key in table.schema.metadata or () if key != b"pandas"]
     if names := [each.name for each in table.schema if each.metadata or not each.nullable] + keys:
         reading.notes.append(f"NOT NULL constraints and metadata are not kept: {listed(names)}.")
@@ -189,6 +194,15 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
     convert_columns(frame, frame.columns, options, reading)
     return frame
+
+
+def utc_times(footer: Any) -> list[str]:
+    """Warn of Parquet's times of day with a zone; Arrow's writers may mark all times that way."""
+    return [
+        f"Column {quoted(column.path)} has times of day in UTC, which were read without the zone."
+        for column in (() if b"ARROW:schema" in (footer.metadata or {}) else footer.schema)
+        if str(column.logical_type).startswith("Time(isAdjustedToUTC=true")
+    ]
 
 
 def _with_map_zones(table: Any, metadata: dict[bytes, bytes]) -> Any:

@@ -16,7 +16,7 @@ from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not
 
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, to_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
-from vgd_kernel.features.tables.stored_times import with_stored_time_format
+from vgd_kernel.features.tables.stored_times import fits_float, with_stored_time_format
 
 FORMULA = r"^('*[=+\-@\t\r])"
 """Matches the start of a cell that a spreadsheet would evaluate (OWASP, "CSV Injection"), or that
@@ -105,7 +105,7 @@ def sql_name(name: str) -> str:
 
 
 def refuse_changed_cells(column: pd.Series, stored: str) -> None:
-    """Stop if a numeric column of SQLite would drop leading zeros or round an integer."""
+    """Stop if a numeric column of SQLite would drop leading zeros or round a number."""
     if column.dtype.kind == "f" or not stored or re.search("(?i)CHAR|CLOB|TEXT|BLOB|ANY", stored):
         return
     largest = 2**53 if re.search("(?i)REAL|FLOA|DOUB", stored) else 2**63 - 1
@@ -113,6 +113,8 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
         return
     for text in map(str, cells_of(column)):
         is_long = re.fullmatch(r"-?[0-9]{16,}", text) and abs(int(text)) > largest
+        if re.fullmatch(r"[-+]?[0-9]*[.][0-9]+([eE][-+]?[0-9]{1,3})?", text):
+            is_long = not fits_float(Decimal(text))
         if is_long or re.fullmatch(r"0[0-9]+([.][0-9]*)?", text):
             raise ValueError(
                 f'column "{column.name}" is stored as {stored}, which would change {text}. Set '
@@ -128,7 +130,9 @@ def write_rows(
     if frame.columns.empty:
         raise ValueError("the incoming table is empty and has no columns")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
-    columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, 'TEXT')}" for n in frame.columns]
+    contents = {name: pd.api.types.infer_dtype(frame[name]) for name in frame.columns}
+    types = {n: "BLOB" if x == "bytes" else "TEXT" for n, x in contents.items()}
+    columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, types[n])}" for n in frame.columns]
     rows = (
         [x if isinstance(x, int | float | bytes | None) else str(spell_cell(x)) for x in row]
         for row in zip(*(cells_of(cells) for _, cells in frame.items()), strict=True)
@@ -141,13 +145,12 @@ def write_rows(
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
-            if stored == "TEXT" and pd.api.types.infer_dtype(frame[own]) == "decimal":
+            if stored == "TEXT" and contents[own] == "decimal":
                 as_text.append(
                     f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
                     f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
                 )
-    inferred = enumerate((name, pd.api.types.infer_dtype(frame[name])) for name in frame.columns)
-    times = {at: sql_name(name) for at, (name, kind) in inferred if kind.startswith("date")}
+    times = {at: sql_name(n) for at, n in enumerate(contents) if contents[n].startswith("date")}
     rows, warnings = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted

@@ -196,7 +196,7 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
         yield f"The last row is empty in {listed([*frame])}, so it will not be read back."
     lacking = {list, dict, np.ndarray} if format in ("csv", "excel", "sqlite") else set()
     for name, column in frame.items() if format not in ("parquet", "feather") else ():
-        is_arrow = isinstance(column.dtype, pd.ArrowDtype)
+        is_arrow = isinstance(column.dtype, pd.ArrowDtype) and column.dtype.kind != "M"
         cells = column.dropna().head(1) if is_arrow else column if column.dtype == object else ()
         if format == "excel" and hasattr(column.dtype, "tz"):
             yield f"Column {quoted(name)} was written as local times: Excel has no time zones."

@@ -21,7 +21,9 @@ STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
 """A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
 
 
-_PLAIN_TYPES = {
+_INFINITE_DAYS = {"infinity": 2**31 - 1, "-infinity": 1 - 2**31}  # as in DuckDB
+PLAIN_TYPES = {
+    "string_view": "large_string",
     "binary_view": "large_binary",
     "extension<arrow.bool8>": "bool",
     "extension<arrow.json>": "string",
@@ -43,7 +45,7 @@ def held_columns(frame: Any) -> dict[int, Any]:
 def from_arrow(table: Any) -> Any:
     """Convert an Arrow table without changing a value, or a type that pandas can work with."""
     for at, field in enumerate(table.schema):
-        if plain := _PLAIN_TYPES.get(str(field.type)):
+        if plain := PLAIN_TYPES.get(str(field.type)):
             table = table.set_column(at, field.name, table[at].cast(plain))
     held = {kind: pd.ArrowDtype(kind) for kind in table.schema.types if is_held(kind)}
     frame = table.to_pandas(use_threads=len(table) > 50_000, types_mapper=held.get)
@@ -139,8 +141,20 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     return table.replace_schema_metadata({**table.schema.metadata, b"pandas": json.dumps(notes)})
 
 
+def has_far_dates(array: Any) -> bool:
+    """Return whether an Arrow array has dates outside Python's years 1 to 9999."""
+    if str(array.type) != "date32[day]":
+        return False
+    days = array.cast("int32").fill_null(0).to_numpy()
+    return bool(days.min(initial=0) < -719_162 or days.max(initial=0) > 2_932_896)
+
+
 def object_cells(array: Any) -> Any:
     """Return an Arrow array as Python objects; nested integers stay exact beside nulls."""
+    if has_far_dates(array):
+        words = {None: None} | {day: word for word, day in _INFINITE_DAYS.items()}
+        days = array.cast("int32").to_pylist()
+        return np.array([words.get(x, str(np.datetime64(x, "D"))) for x in days], object)
     if (
         str(array.type) == "time64[ns]"
         and (array.cast("int64").fill_null(0).to_numpy() % 1000).any()
@@ -198,6 +212,9 @@ def as_declared(frame: Any, *sources: Any) -> Any:
         try:
             if str(field.type) == "time64[ns]" and pd.api.types.infer_dtype(cells) == "string":
                 array = pa.array(pd.to_timedelta(cells).as_unit("ns")).view(field.type)
+            elif field.type == pa.date32() and pd.api.types.infer_dtype(cells) == "string":
+                days = np.array([_INFINITE_DAYS.get(cell, cell) for cell in cells], "M8[D]")
+                array = pa.array(days.astype("int32"), mask=np.isnat(days)).view(field.type)
             elif str(field.type) == "extension<arrow.uuid>":  # Arrow 18 takes only bytes
                 array = pa.array([getattr(cell, "bytes", cell) for cell in cells], field.type)
             else:

@@ -1,0 +1,93 @@
+"""Values at the limits of a format are kept, or a message names their column."""
+
+import sqlite3
+from contextlib import closing
+from decimal import Decimal
+
+import duckdb
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+
+from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, write_rows
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
+from vgd_kernel.features.tables.plan.parquet import _excerpt
+
+LONG = Decimal("1234567890.12345678")
+
+
+@pytest.mark.parametrize("type", ["DECIMAL(20,8)", "NUMERIC", "REAL", "INTEGER"])
+@pytest.mark.parametrize("cell", [LONG, str(LONG), Decimal("99999999999999.99")])
+def test_sqlite_does_not_round_appended_decimals(type, cell):
+    with closing(sqlite3.connect(":memory:")) as database:
+        database.execute(f"CREATE TABLE t (m {type})")
+        write_rows(pd.DataFrame({"m": [Decimal("1.10")]}), database, "t", appends=True)
+        database.commit()
+        with pytest.raises(ValueError, match='column "m" is stored as'):
+            write_rows(pd.DataFrame({"m": [cell]}), database, "t", appends=True)
+
+
+def test_sqlite_declares_bytes_as_blob():
+    with closing(sqlite3.connect(":memory:")) as database:
+        write_rows(pd.DataFrame({"b": [b"\0", None]}), database, "t")
+        assert database.execute("PRAGMA table_info(t)").fetchone()[2] == "BLOB"
+
+
+def test_zoned_times_get_a_warning_and_far_dates_become_text(tmp_path):
+    path = tmp_path / "a.parquet"
+    days = "unnest(['infinity', '-infinity', '10000-01-01', '2024-01-01', NULL]::DATE[])"
+    with duckdb.connect() as database:
+        query = f"SELECT TIMETZ '10:00:00+02' z, TIME '10:00:00' t, {days} d"
+        database.sql(query).write_parquet(str(path))
+    reading = read_table(str(path), Options())
+    assert [text.split('"')[1] for text in reading.warnings] == ["z"]
+    texts = for_csv(reading.frame)["d"].dropna().tolist()
+    assert texts == ["infinity", "'-infinity", "10000-01-01", "2024-01-01"]
+
+
+@pytest.mark.integration
+def test_string_views_with_nulls_have_an_excerpt_and_a_note(tmp_path):
+    path = tmp_path / "a.parquet"
+    try:
+        parquet.write_table(pa.table({"s": pa.array([None, "a"], pa.string_view())}), path)
+    except pa.ArrowNotImplementedError:
+        pytest.skip("this Arrow cannot write string views")
+    with parquet.ParquetFile(path) as source:
+        assert _excerpt(source, [1])["s"].to_pylist() == [None, "a", "a", None]
+    assert "read as large_string" in read_table(str(path), Options()).notes[0]
+
+
+@pytest.mark.parametrize(("text", "count"), [("3.10", 1), ("3.1", 0), ("30", 0)])
+def test_declared_text_that_loses_a_zero_gets_a_warning(tmp_path, text, count):
+    (path := tmp_path / "a.json").write_text(f'[{{"v": "{text}"}}]')
+    assert len(read_table(str(path), Options()).warnings) == count
+
+
+def test_decimals_that_become_floats_get_a_warning():
+    kind = pa.decimal128(20, 8)
+    cells = {"long": pa.array([LONG, None], kind), "short": pa.array([Decimal(1), None], kind)}
+    table = from_arrow(pa.table(cells))
+    for name, count in (("long", 1), ("short", 0)):
+        step = AddColumn(column="x", mode="expression", expression=f"number({name})")
+        assert len(step.apply(table)[1]) == count
+    [warning] = CleanTable(rules=[{"action": "mean", "columns": ["short"]}]).apply(table)[1]
+    assert '"short" became floats' in warning
+
+
+@pytest.mark.integration
+def test_far_dates_pass_through_a_flow(tmp_path):
+    days = pa.array([2**31 - 1, 1 - 2**31, 2_932_897, 0, None], pa.date32())
+    parquet.write_table(pa.table({"d": days, "n": range(5)}), tmp_path / "a.parquet")
+    flow = Flow("far dates")
+    rows = flow.read_table(str(tmp_path / "a.parquet")).filter_rows("n >= 0")
+    rows.write_table(str(tmp_path / "b.parquet")).write_table(str(tmp_path / "b.csv"))
+    with flow.run() as run:
+        run.wait(None)
+    assert parquet.read_table(tmp_path / "b.parquet")["d"].combine_chunks().equals(days)
+    assert "-infinity,1\n10000-01-01,2" in (tmp_path / "b.csv").read_text()
