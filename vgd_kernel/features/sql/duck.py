@@ -34,7 +34,7 @@ from vgd_kernel.features.sql.model import (
     read_only_error,
     statement_refusal,
 )
-from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.results import NANOSECONDS, Fetched
 from vgd_kernel.features.sql.statements import Statement, inserted_names, tokens_of
 from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
@@ -52,6 +52,7 @@ _INSIDE = _READING | _COUNTING | {"CREATE", "CREATE_FUNC", "ALTER", "DROP"}
 """Statement types that write nowhere but to the database."""
 
 _VEC0 = re.compile(r"(?is)\bCREATE\s+VIRTUAL\s+TABLE\s+([^(]{1,300}?)\sUSING\s+vec0\b")
+_HAS_EFFECT = re.compile(r"(?i)\b(nextval|complete)\s*\(")
 _MACROS = """
 CREATE TEMP MACRO embed(text) AS {prefix}embed(text::VARCHAR);
 CREATE TEMP MACRO complete(prompt) AS {prefix}complete(prompt::VARCHAR);
@@ -66,6 +67,7 @@ _COLUMNS = """SELECT if(schema_name = 'main', '', schema_name || '.') || table_n
 _HAS_TABLE = """SELECT 1 FROM information_schema.tables WHERE lower(table_name) = lower(?)
     AND table_schema IN ('main', current_schema())"""
 _CONVERTED = 'Column "{}" is stored as {}, not {}, which may drop fields or change values.'
+_ARROW_MARKERS = {"TIME WITH TIME ZONE": "TIME OFFSET", "UUID": "UUID TEXT"}
 _numbers = count()
 Rows = Sequence[Sequence[Any]]
 
@@ -182,7 +184,7 @@ class DuckDriver:
             if self._database.output != "rows":
                 relation = self._connection.sql(text, params=values)
                 declared, table = list(map(str, relation.types)), relation.to_arrow_table()
-                declared = ["TIME OFFSET" if x == "TIME WITH TIME ZONE" else x for x in declared]
+                declared = [_ARROW_MARKERS.get(type, type) for type in declared]
                 return Fetched(table.column_names, table, declared=declared)
         cursor = self._connection.execute(text, values)
         columns, declared = ([str(x[at]) for x in cursor.description or ()] for at in (0, 1))
@@ -192,6 +194,8 @@ class DuckDriver:
             table = self._connection.sql(text, params=values).to_arrow_table()  # it keeps months
             for at in (at for at in spans if any(x and x.months for x in table[at].to_pylist())):
                 declared[at] = "MONTHS"
+        if kind == "SELECT" and rows and not _HAS_EFFECT.search(text):
+            self._mark_changed_times(text, values, rows, declared)
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
                 fetched = Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
@@ -201,6 +205,18 @@ class DuckDriver:
                 fetched.warnings.update(self._nested_changes(statement, arguments))
             return fetched
         return Fetched(columns, rows, declared=declared)
+
+    def _mark_changed_times(self, text: str, values: Any, rows: Rows, declared: list[str]) -> None:
+        """Mark the columns whose times Python does not have; only their text in DuckDB shows it."""
+        for at, type in enumerate(declared):
+            years = (getattr(row[at], "year", 0) for row in rows)
+            suspects = {"NANOSECONDS": NANOSECONDS.pattern} if "_NS" in type else {}
+            if type[:4] in ("DATE", "TIME") and not {1, 9999}.isdisjoint(years):
+                suspects["INFINITY"] = "infinity"
+            for marker, pattern in suspects.items():
+                query = f"FROM ({text}) SELECT bool_or(#{at + 1}::TEXT ~ '.*{pattern}.*')"
+                if self._connection.execute(query, values).fetchall()[0][0]:
+                    declared[at] = marker
 
     def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
         """Convert what DuckDB would store as [a] for ["a"], or as the day in another time zone."""

@@ -11,8 +11,9 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
-from vgd_kernel.features.sql.results import fits_float, plain
+from vgd_kernel.features.sql.results import plain
 from vgd_kernel.features.sql.statements import Script, scalar
+from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.values.table_values import json_losses, native_value
 
@@ -32,6 +33,7 @@ SHARED_KEYS = (
     "To keep them, create a JSON column first, and fill it with Write to table or placeholders."
 )
 _KEEP_TIME = 'Store it as TIMESTAMP, or keep only the day with "dates and text".'
+NO_NANOSECONDS = "loses its nanoseconds in this database. Convert it to text first."
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
 
@@ -45,7 +47,7 @@ class Incoming(NamedTuple):
             table with its name takes precedence.
         mentions: For a server, `Script.names` of the script that reads it.
         uneven: For DuckDB, the JSON of the columns whose objects have different keys.
-        losses: For other engines, warnings about nested types that JSON does not have.
+        losses: Warnings about nanoseconds, and about nested types that JSON does not have.
     """
 
     name: str
@@ -195,6 +197,7 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         arrays = _arrays(value, dialect)
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
+        losses = [*_lost_nanoseconds(arrays, dialect)]
         if dialect == "duckdb":
             nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
@@ -202,7 +205,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
                 for column, cells in nested.items()
                 if cells and _count_keys(cells) != _count_keys(arrays[column].to_pylist())
             }
-            return Incoming(name, columns, pyarrow.table(arrays), is_optional, zones, (), uneven)
+            data = pyarrow.table(arrays)
+            return Incoming(name, columns, data, is_optional, zones, (), uneven, losses)
         cells = [
             (type == "JSON" and _as_json_cells(_objects(value, column)))
             or _cells(column, arrays[column], type, dialect)
@@ -212,8 +216,16 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         if not is_optional:
             raise
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
-    losses = [text for x, array in arrays.items() for text in json_losses(x, array)]
+    losses += [text for x, array in arrays.items() for text in json_losses(x, array)]
     return Incoming(name, columns, [*zip(*cells, strict=True)], is_optional, zones, losses=losses)
+
+
+def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:
+    held = {"duckdb": "time", "sqlite": "timestamp"}.get(dialect, ())
+    for name, array in arrays.items():
+        is_cut = getattr(array.type, "unit", "") == "ns" and not str(array.type).startswith(held)
+        if is_cut and (array.cast("int64").fill_null(0).to_numpy() % 1000).any():
+            yield f'Column "{name}" {NO_NANOSECONDS}'
 
 
 def _objects(table: Any, column: str) -> list[Any]:
@@ -303,7 +315,10 @@ def _first_object(cells: Any) -> Any:
 
 
 def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
-    cells: list[Any] = array.to_pylist()
+    try:
+        cells: list[Any] = array.to_pylist()
+    except OverflowError:
+        raise SqlError(f'Column "{column}" has dates or times out of range. Use DuckDB.') from None
     if type == "JSON":
         return _as_json_cells(cells)
     if dialect == "mysql" and "DOUBLE" in type and {*cells} & {float("inf"), float("-inf")}:

@@ -36,9 +36,10 @@ from vgd_kernel.features.sql.postgres_parameters import (
     takes_json,
     with_intervals,
 )
-from vgd_kernel.features.sql.results import Fetched, fits_float
+from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
+from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
 

@@ -12,10 +12,12 @@ from itertools import repeat, takewhile
 from typing import Any
 
 from vgd_kernel.features.sql.model import Database, Result, SqlError
+from vgd_kernel.features.tables.stored_times import fits_float
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
 RETURNED_AS = " is returned as "
+NANOSECONDS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 
 _AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
 _USE_FRAME = "Set Result to a DataFrame to keep its type."
@@ -24,6 +26,8 @@ _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact 
 _CHANGES = {
     "MONTHS": "has months, which become 30 days each (a year, 360 or 365)",
     "TIME OFFSET": "has times of day with UTC offsets, which are dropped",
+    "NANOSECONDS": "has nanoseconds, which are dropped",
+    "INFINITY": "has infinite dates, which become the earliest or latest date",
     "JSON STRING": 'has JSON strings such as "1", which lose their quotes and so their type',
     "JSON DECIMAL": "has JSON numbers with more digits than a float",
 }
@@ -34,6 +38,7 @@ _DIFFERENCES = {
     ("mysql", "FLOAT"): "a number with only 6 digits. CAST it AS DOUBLE for all of them.",
     ("mysql", "TIME"): "a duration (seconds in rows), not a time of day. CAST it AS CHAR for that.",
     ("postgresql", "CHAR"): "text that is padded with spaces. CAST it AS TEXT to remove them.",
+    ("duckdb", "UUID TEXT"): "text, not as a UUID. CAST it AS TEXT to confirm this.",
     ("sqlite", "BOOLEAN"): f"0 or 1 in SQLite's rows, not as a boolean. {_USE_FRAME}",
     **{("sqlite", type): _NO_DATETIME for type in ("DATETIME", "TIMESTAMP", "TIMESTAMPTZ")},
     **{(dialect, "JSON"): _AS_TEXT for dialect in ("mysql", "sqlite", "duckdb")},
@@ -154,7 +159,11 @@ class Fetched:
         for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
             if database.output == "rows" or any(isinstance(x, float) for x in _items(shaped[name])):
                 warnings.append(_ROUNDED.format(name))
-        for name, type in zip(columns, self.declared if len(rows) else (), strict=False):
+        is_parsed = database.engine == "sqlite" and database.output != "rows"
+        for at, type in enumerate(self.declared[: len(columns)] if len(rows) else ()):
+            name, is_time = columns[at], is_parsed and "TIME" in type.upper()
+            if is_time and any(NANOSECONDS.search(str(row[at])) for row in rows):
+                type = "NANOSECONDS"
             text = _DIFFERENCES.get((database.dialect, type.upper()))
             if text and (database.output == "rows" or _USE_FRAME not in text):
                 warnings.append(f'Column "{name}"{RETURNED_AS}{text}')
@@ -274,11 +283,6 @@ _PARSERS: dict[str, Callable[[Any], Any]] = {
 }
 
 
-def fits_float(value: Decimal | None) -> bool:
-    """Return whether a float preserves all digits of a decimal."""
-    return value is None or not value.is_finite() or Decimal(repr(float(value))) == value
-
-
 def restored(cells: list[Any], declared: str) -> list[Any]:
     """Convert a SQLite column to its declared type, unless some value does not fit."""
     parse = _PARSERS.get(declared.upper())
@@ -333,6 +337,8 @@ def frame_of(
             series[name] = pd.Series(spans, dtype="timedelta64[us]")
         elif column.null_count and (types.is_integer(column.type) or types.is_boolean(column.type)):
             series[name] = arrow_columns.from_arrow(pyarrow.table({name: column}))[name]
+        elif arrow_columns.has_far_dates(column):
+            raise SqlError(f'Column "{name}" has dates outside years 1 to 9999. CAST it AS TEXT.')
         else:
             series[name] = column.to_pandas(use_threads=False, integer_object_nulls=True)
     arrays = zip(names, columns, strict=True)

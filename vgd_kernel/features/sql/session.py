@@ -13,7 +13,7 @@ from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.features.sql.incoming import SHARED_KEYS, Bound, Incoming, quoted
+from vgd_kernel.features.sql.incoming import NO_NANOSECONDS, SHARED_KEYS, Bound, Incoming, quoted
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
@@ -382,7 +382,8 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
-        fetched.warnings.update(*(each.losses for each in message.tables if fetched.changed))
+        losses = (text for each in message.tables for text in each.losses)
+        fetched.warnings.update(x for x in losses if fetched.changed or NO_NANOSECONDS in x)
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)

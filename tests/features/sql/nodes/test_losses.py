@@ -209,3 +209,47 @@ def test_sqlite_stores_large_integers_without_a_warning(stack):
     live = Desk(stack, engine="sqlite").start("", table="ids")
     call(live, payload=pd.DataFrame({"n": pd.array([2**53 + 1, 1 - 2**63, None])}))
     assert not [line.text for line in live.logs()]
+
+
+@pytest.mark.parametrize(
+    ("url", "type", "cell", "effect"),
+    [
+        ("", "TIME", "2024-01-01 09:00", "drops the date"),
+        ("postgresql://", "TIME WITH TIME ZONE", "2024-01-01 09:00", "drops the date"),
+        ("postgresql://", "TIME(3)", "09:00:00+02:00", "drops the UTC offset"),
+        ("mysql://", "TIME(6)", "2024-01-01 09:00", "drops the date"),
+        ("mysql://", "YEAR", "2024-01-01", "keeps only the year"),
+    ],
+)
+def test_narrower_time_types_get_a_warning(url, type, cell, effect):
+    table = pd.DataFrame({"at": [pd.Timestamp(cell) if "-" in cell else cell]})
+    database = Database(engine="server" if url else "duckdb", url=url, table="t")
+    [warning] = losses(Arguments(table, table), "", database, {"t": {"at": type}})
+    assert effect in warning
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+@pytest.mark.parametrize("output", ["rows", "dataframe", "arrow"])
+def test_nanoseconds_are_returned_or_get_a_warning(stack, engine, output):
+    live = Desk(stack, engine=engine).start("SELECT * FROM payload", output=output)
+    cells = {"t": FINE.tz_localize(None), "whole": FINE.floor("s"), "span": pd.Timedelta(1)}
+    result = call(live, payload=pd.DataFrame([cells]))["payload"]
+    warned = {line.text.split('"')[1] for line in live.logs() if "nanoseconds" in line.text}
+    is_exact = "123456789" in str(result[0]["t"] if output == "rows" else result["t"][0])
+    assert warned == ({"span"} if is_exact else {"span", "t"})
+
+
+@pytest.mark.integration
+def test_infinite_dates_and_uuids_name_their_column(stack):
+    sql = "SELECT 'infinity'::DATE a, '-infinity'::TIMESTAMP b, DATE '9999-12-31' c"
+    with Desk(stack, engine="duckdb").start(sql) as live:
+        call(live, payload={})
+        assert [line.text[:23] for line in live.logs()] == [
+            f'Column "{name}" has infinite' for name in "ab"
+        ]
+    with Desk(stack, engine="duckdb").start(sql, output="dataframe") as live:
+        assert '"a" has dates outside' in str(call(live, payload={})["error"])
+    with Desk(stack, engine="duckdb").start("SELECT uuid() id", output="dataframe") as live:
+        call(live, payload={})
+        assert ['"id" is returned as text' in line.text for line in live.logs()] == [True]

@@ -13,6 +13,7 @@ from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Arguments, Database
+from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, words_of
 
 CHECKED_ROWS = 20_000
@@ -28,6 +29,9 @@ _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
     (r"^TIME(\(|$)", r"-?[\d.]+$", "reads a number as the digits HHMMSS. Send a DataFrame or text"),
+    ("^TIME(?!STAMP)", r"\d{4}-\d\d-\d\d", "drops the date. Store it as TIMESTAMP"),
+    (r"^TIME(\(\d\)|_NS)?( WITHOUT.*)?$", r"\d+:[\d:.]+[-+Z]", "drops the UTC offset"),
+    ("^YEAR", r"\d{4}-\d\d-\d\d", "keeps only the year. Store it as DATE"),
     ("^YEAR", r"[1-9]\d?(\.0)?$", "guesses the century. Send all four digits"),
     ("^BOOLEAN", r"-?(?![01](\.0)?$)[\d.]+$", "stores true for any number but 0"),
     ("NOT NULL$", r"(None|NaT|nan|<NA>)$", "may store the current time for an empty cell"),
@@ -42,7 +46,6 @@ _DROPS_ZONE = (
     'too, or convert the times to UTC with "dates and text"'
 )
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
-_NS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
 
@@ -151,7 +154,7 @@ def _replacement(cell: str, type: str) -> str:
 def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
     """Yield every change that a column of dates, times or durations makes to a cell."""
     if dialect == "sqlite":
-        yield from [_READ_WITHOUT_NS] if _NS.search(cell) else ()
+        yield from [_READ_WITHOUT_NS] if NANOSECONDS.search(cell) else ()
         return
     if replaced := _replacement(cell, type):
         yield replaced
@@ -166,7 +169,7 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
             yield "drops the time of day. Store it as TIMESTAMP"
     elif digits < 6 and re.search(rf":\d\d\.\d{{{digits}}}0*[1-9]", cell):
         yield f"drops fractions of a second. Store it as {re.split('[ (_]', type)[0]}(6)"
-    elif _NS.search(cell) and not type.endswith("_NS"):
+    elif NANOSECONDS.search(cell) and not type.endswith("_NS"):
         yield "drops nanoseconds. Round the times first, or store them as text"
     clock = dialect in ("duckdb", "postgresql") and TEMPORAL.match(type) and _CLOCK.search(cell)
     has_zone = "WITH TIME ZONE" in type or "TZ" in type
