@@ -15,6 +15,7 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
+from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.model.js.values import to_json_text
@@ -735,3 +736,15 @@ async def test_an_unknown_store_is_the_default_with_one_warning(make_palette, pr
         for _ in range(2):
             assert (await flow.ask("f"))[0]["payload"] == 1
         assert ["Unknown context store" in line for line in flow.log] == [True]
+
+
+@pytest.mark.asyncio
+async def test_a_python_inject_fires_although_the_runtime_cannot_start(make_palette, monkeypatch):
+    def refuse(self, environment):
+        raise OSError("no runtime")
+
+    monkeypatch.setattr(RuntimeDirectory, "launch", refuse)
+    inject = {"id": "i", "type": "inject", "once": True, "payload": "up", "payloadType": "str"}
+    async with make_palette().run([in_runtime("f", ""), inject | {"wires": [["out"]]}]) as flow:
+        assert "no runtime" in flow.statuses["f"]
+        assert "up" in [msg.get("payload") for msg in flow.messages]
