@@ -17,6 +17,7 @@ from __future__ import annotations
 import random
 from bisect import bisect_left
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from itertools import accumulate, islice
 from time import perf_counter
 from typing import Any
@@ -119,7 +120,9 @@ class Sampler:
         samples = self._find(target)
         now_s = perf_counter()
         if samples is not None and (samples.seen is None or now_s - samples.seen_s > SEEN_EVERY_S):
-            samples.seen, samples.seen_s = preview(msg), now_s
+            samples.seen_s = now_s
+            with suppress(Exception):  # the node must not fail, as for a date after 9999
+                samples.seen = preview(msg)
 
     def _record(self, taken: list[tuple[Target, float, int]], handled: int) -> None:
         if not taken:

@@ -305,7 +305,7 @@ def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
     ("suffix", "texts", "values", "warning"),
     [
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], "would be the same number"),
-        ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], "lost its last zero"),
+        ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], None),
         ("csv", ["n,v\n1,1.200", "n;v\n1;2,5"], [1.2, 2.5], "a decimal comma in 1.csv"),
     ],
 )

@@ -201,8 +201,7 @@ def test_formulas_on_narrow_and_wide_types(expression, cells, expected):
 def test_doubtful_results_get_a_warning():
     assert "adds no century" in calculated("date(y, 3, 1)", y=[24, 2024])[1][0]
     assert '"x" is rounded' in calculated("x ^ 2", x=LONG)[1][0]
-    [warning] = calculated("number(x) ^ 2", x=LONG)[1]
-    assert 'number(…) may round column "x"' in warning
+    assert not calculated("number(x) ^ 2", x=LONG)[1]
     assert "ordered as text" in applied("sort rows", {"l": [[9], [10]]}, by=[{"column": "l"}])[1][0]
 
 

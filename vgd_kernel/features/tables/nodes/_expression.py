@@ -227,7 +227,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
         cells = evaluate(scope.decimals(left), {scope.table.name: scope.table.frame})
         if getattr(getattr(cells.dtype, "pyarrow_dtype", None), "precision", 0) > 15:
             subject = f'Column "{left.column}"' if left.column else "A decimal"
-            advice = "Use * to stay exact."
+            advice = "Use * to stay exact, or number(…) to confirm."
             scope.table.warn(f"{subject} is rounded to about 15 digits in ^ and //. {advice}")
     if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
         code = f"decimal_remainder({scope.decimals(left)}, {scope.decimals(right)})"

@@ -388,22 +388,9 @@ def _converter(kind: Kind, template: str) -> Write:
             code, table = template.format(value.code), scope.table
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
-        if kind == "number" and value.is_decimal and not value.is_single:
-            _warn_of_rounding(scope, value)
         return replace(scope.to(kind, value), column=None, is_day=False)
 
     return write
-
-
-def _warn_of_rounding(scope: Scope, value: Value) -> None:
-    """Warn if a decimal has over 15 digits, counting all places of its type."""
-    table, code = scope.table, scope.decimals(value)
-    cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
-    digits = cells is not None and functions()["common_digits"](cells)
-    if digits and digits[0] > 15:
-        subject = f'column "{value.column}"' if value.column else "a decimal"
-        text = f"number(…) may round {subject}, as floats have about 15 digits."
-        table.warn_if(f"decimal_floats({code}).abs() >= 1e{15 - digits[1]}", text)
 
 
 _TO_NUMBER = _converter("number", "parse_numbers({})")

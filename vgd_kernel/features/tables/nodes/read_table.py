@@ -431,7 +431,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
     if node.fires_on() == "start":
         if not platform(ctx).senders:
             ctx.report_starting("reading the file")
-        ctx.after(START_DELAY_S, begin)
+        platform(ctx).after_start(START_DELAY_S, begin)
     if node.path and platform(ctx).senders:
         with contextlib.suppress(PlatformError, KeyError):  # a run without workflow steps
             return ctx.service(BranchJoiner)(ctx, receive)  # type: ignore[type-abstract]  # protocol

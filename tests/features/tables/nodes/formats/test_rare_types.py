@@ -15,7 +15,6 @@ from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, write_rows
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
-from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.parquet import _excerpt
 
@@ -63,19 +62,10 @@ def test_string_views_with_nulls_have_an_excerpt_and_a_note(tmp_path):
     assert "read as large_string" in read_table(str(path), Options()).notes[0]
 
 
-@pytest.mark.parametrize(("text", "count"), [("3.10", 1), ("3.1", 0), ("30", 0)])
-def test_declared_text_that_loses_a_zero_gets_a_warning(tmp_path, text, count):
-    (path := tmp_path / "a.json").write_text(f'[{{"v": "{text}"}}]')
-    assert len(read_table(str(path), Options()).warnings) == count
-
-
 def test_decimals_that_become_floats_get_a_warning():
     kind = pa.decimal128(20, 8)
     cells = {"long": pa.array([LONG, None], kind), "short": pa.array([Decimal(1), None], kind)}
     table = from_arrow(pa.table(cells))
-    for name, count in (("long", 1), ("short", 0)):
-        step = AddColumn(column="x", mode="expression", expression=f"number({name})")
-        assert len(step.apply(table)[1]) == count
     [warning] = CleanTable(rules=[{"action": "mean", "columns": ["short"]}]).apply(table)[1]
     assert '"short" became floats' in warning
 

@@ -70,8 +70,6 @@ _COMMA = (
     'was read with a decimal comma, so "10,20" is 10.2. Set "Decimal separator" to confirm this, '
     "or the column type to text"
 )
-_PADDED = r"^\d+\.\d+0$"
-_ZEROS = "has text such as {}, which lost its last zero. Set the column type to text or number"
 _FAR_YEAR = 2040
 """From this year on, a two-digit year may as well be a birth year a century earlier."""
 
@@ -146,10 +144,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
                 if column.values is None:
-                    reading.spellings[column.name] = texts = pc.unique(column.texts)
-                    if kind == "number" and len(padded := texts.filter(matches(texts, _PADDED))):
-                        rule = typed[column.name].rule
-                        rule.caveat = rule.caveat or _ZEROS.format(quoted(padded[0]))
+                    reading.spellings[column.name] = pc.unique(column.texts)
         if (rule := typed[column.name].rule).kind == "text" and TRIM in rule.steps:
             changed.setdefault("trimmed", []).append(column.name)
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
