@@ -83,3 +83,18 @@ def test_a_stream_holds_back_what_is_not_ended(play: Play) -> None:
 def test_a_bad_separator_is_refused(play: Play, config: dict[str, Any]) -> None:
     with pytest.raises(NodeConfigError):
         play("split", config, {})
+
+
+@pytest.mark.parametrize("size", [1, 2])
+def test_items_share_no_object_with_another_property(play: Play, size: int) -> None:
+    items = [{"v": 1}, {"v": 2}]
+    for msg in play("split", {"arraySplt": size}, {"payload": items, "list": items}).outputs[0]:
+        item = msg["payload"] if size == 1 else msg["payload"][0]
+        item["v"] = 0
+        assert msg["list"] == [{"v": 1}, {"v": 2}]
+
+
+def test_values_of_an_object_stay_shared_as_in_node_red(play: Play) -> None:
+    values = {"a": {"v": 1}}
+    (msg,) = play("split", {}, {"payload": values, "all": values}).outputs[0]
+    assert msg["payload"] is msg["all"]["a"]

@@ -366,6 +366,8 @@ def send_pieces(
     parts = msg["parts"]
     others = {type(value) for name, value in msg.items() if name not in ("parts", key)}
     if key is None or not _PLAIN.issuperset(others.union(map(type, parts.values()))):
+        msg = clone(msg)  # first, so that no part shares an object with another property
+        parts = msg["parts"]
         for index, piece in enumerate(pieces, first):
             put(msg, piece)
             parts["index"] = index
