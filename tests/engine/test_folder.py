@@ -375,6 +375,11 @@ async def test_polars_finds_the_files_of_its_caller_wherever_its_threads_are(lau
     assert pl.read_csv("t.csv")["place"].item() == "root"
     flow = await launch("a", python("pl.read_csv('t.csv')['place'].item()", "import polars as pl"))
     assert await flow.ask() == "a"
+    query = "SELECT place FROM read_csv('t.csv')"
+    flow = await launch("a", python(f"pl.sql({query!r}, eager=True).item()", "import polars as pl"))
+    assert (await flow.ask(), pl.sql(query, eager=True).item()) == ("a", "root")
+    pl.scan_csv("t.csv").sink_csv(pl.PartitionBy("parts", key="n"), mkdir=True)
+    assert (root / "parts" / "n=1").is_dir()
     pl.scan_csv("t.csv").sink_csv("copy.csv")
     assert (root / "copy.csv").read_text() == (root / "t.csv").read_text()
 
@@ -385,7 +390,6 @@ async def test_polars_finds_the_files_of_its_caller_wherever_its_threads_are(lau
     [
         ("duckdb.read_csv", 1),
         ("duckdb.connect().read_csv", 0),
-        ("pl.sql", 1),
     ],
 )
 async def test_files_in_a_pool_of_the_whole_process_get_a_warning(launch, call, warnings):
@@ -529,6 +533,22 @@ async def test_autoreload_keeps_its_module(launch, root, monkeypatch):
     os.utime(root / "own_code.py", (time.time() + 1,) * 2)
     assert await (await launch("", node, shares_modules=True)).ask() == "edited"
     assert sys.modules.pop("own_code") is module
+
+
+async def test_a_shared_module_from_another_folder_gets_a_warning(launch, root, monkeypatch):
+    monkeypatch.setattr(sys, "path", [str(root / "a"), str(root), *sys.path])
+    flow = await launch("", python("own_code.PLACE", "import own_code"), shares_modules=True)
+    assert await flow.ask() == sys.modules.pop("own_code").PLACE == "a"
+    assert "a job or deployment may get" in flow.logs[0]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("file", "warnings"), [("../shared.duckdb", 1), ("own.duckdb", 0)])
+async def test_a_duckdb_file_of_several_folders_gets_a_warning(launch, file, warnings):
+    node = {"type": "sql", "engine": "duckdb", "file": file, "query": "SELECT * FROM 't.csv'"}
+    flow = await launch("a", node)
+    assert await flow.ask() == [{"place": "a", "n": 1}]
+    assert len(flow.logs) == warnings
 
 
 async def test_a_folder_late_on_sys_path_has_its_own_modules(launch, root, monkeypatch):

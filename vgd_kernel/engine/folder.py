@@ -28,6 +28,7 @@ import pickle
 import sys
 from collections.abc import Callable, Coroutine, Generator, Iterable, Iterator, Mapping
 from concurrent.futures import Future, ThreadPoolExecutor
+from importlib.util import find_spec
 from pathlib import Path
 from types import ModuleType
 from typing import Any, Self, TypeVar, cast
@@ -399,6 +400,17 @@ class RunFolder:
         path = self.modules.search_path
         self.modules.refresh()
         return [str(folder) for folder in (*path.first, *path.last)]
+
+    def warn_if_shadowed(self, name: str) -> None:
+        """Warn if the process's module of a name is not the one next to the flow."""
+        if self._is_shared and (own := self.path / f"{name}.py").is_file():
+            with contextlib.suppress(ValueError, OSError):
+                spec = find_spec(name)
+                if spec is not None and spec.origin and not own.samefile(spec.origin):
+                    self.warn(
+                        f"The flow gets your {name} from {spec.origin}, but a job or deployment "
+                        f"may get {own}. Rename one of them."
+                    )
 
     def check_age(self, file: Path, modified_s: float) -> Problem | None:
         """Log and return a warning if a module is newer than the deployment of the flow."""

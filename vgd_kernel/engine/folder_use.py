@@ -26,8 +26,8 @@ from vgd_kernel.system import patches, thread_directory
 
 ResultT = TypeVar("ResultT")
 
-_SHARED_POOL = re.compile(r"\b(?:duckdb\.(?!connect\b)\w+|pl\.sql|SQLContext|PartitionBy)(?=\()")
-"""Calls of DuckDB and polars that leave relative paths to workers of the whole process."""
+_SHARED_POOL = re.compile(r"\bduckdb\.(?!connect\b)\w+(?=\()")
+"""Calls of DuckDB that leave relative paths to workers of the whole process."""
 
 
 class FolderUse:
@@ -94,6 +94,10 @@ class FolderUse:
                         "where they were first used. Relative paths in it may find another "
                         "folder's files, also outside this flow. Run the node in a process."
                     )
+        coded = (config for config in configs.values() if config.uses_folder())
+        for needed in (each for config in coded for each in config.input_files()):
+            if needed.is_module:
+                folder.warn_if_shadowed(needed.name)
         if folder.former:
             _locate_outputs(folder, plan)
         if folder.checks_inputs or folder.former:

@@ -133,15 +133,40 @@ def make_library_paths_absolute() -> None:
     paths on unchanged while the condition does not hold.
     """
     normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
-    if normalize is not None and not isinstance(normalize, partial):
+    is_loaded = hasattr(sys.modules.get("polars"), "SQLContext")
+    if is_loaded and normalize is not None and not isinstance(normalize, partial):
         anchoring = partial(_absolute_in_polars, normalize)
         for name, module in tuple(sys.modules.items()):
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
                 setattr(module, _POLARS_RESOLVER, anchoring)
+        _anchor_argument("SQLContext", "execute", "query", _anchored_sql)
+        _anchor_argument("PartitionBy", "__init__", "base_path", lambda path: _anchored(str(path)))
     for name, function in _ARROW_RESOLVERS:
         resolve = getattr(arrow := sys.modules.get(name), function, None)
         if resolve is not None and not isinstance(resolve, partial):
             setattr(arrow, function, partial(_absolute_in_arrow, resolve))
+
+
+def _anchor_argument(owner: str, method: str, name: str, anchor: Callable[[Any], str]) -> None:
+    """Convert the first argument of a method of polars that does not use its path function."""
+    if (kind := getattr(sys.modules["polars"], owner, None)) is None:
+        return
+    original = getattr(kind, method)
+
+    @wraps(original)
+    def call(self: Any, *arguments: Any, **named: Any) -> Any:
+        first, *rest = arguments or (named.pop(name),)
+        return original(self, anchor(first), *rest, **named)
+
+    setattr(kind, method, call)
+
+
+def _anchored_sql(query: str) -> str:
+    def anchor(match: re.Match[str]) -> str:
+        path = _anchored(match[2].replace("''", "'"))
+        return match[1] + path.replace("'", "''")
+
+    return re.sub(r"(?i)(\bread_(?:csv|ipc|json|parquet)\s*\(\s*')((?:[^']|'')+)", anchor, query)
 
 
 def _directories_may_differ() -> bool:

@@ -1,4 +1,4 @@
-"""Locates and installs js-libp2p, and starts peers with it.
+"""Installs js-libp2p, and starts and supervises peers with it.
 
 Only ``vgd libp2p install`` installs it, never a flow. A peer reports that it is missing, and starts
 automatically once it is installed.

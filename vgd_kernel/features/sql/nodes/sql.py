@@ -452,7 +452,10 @@ def handler(node: Sql, ctx: Context) -> Receive:
     inserts = node.table or re.search(r"(?i)insert|into|update", node.query)
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
-    folder = folder_of(ctx.service).for_code(quoted_paths(f"{node.setup}\n{node.query}"))
+    paths = list(quoted_paths(f"{node.setup}\n{node.query}"))
+    folder = folder_of(ctx.service).for_code(paths)
+    if node.engine == "duckdb" and _may_mix_folders(node.file, folder.path, paths):
+        ctx.log(_SHARED_THREADS, level="warn")
 
     @folder.wrap
     async def check() -> None:
@@ -919,3 +922,18 @@ class SqlModels:
             embedder.passages(texts) if purpose == "passage" else map(embedder.question, texts)
         )
         return [vector.tobytes() for vector in vectors]
+
+
+_SHARED_THREADS = (
+    "The database is outside the flow's folder, and the query has a relative path. If a notebook "
+    "or flow in another folder has this database open too, DuckDB may read that folder's files. "
+    "Use an absolute path in the query."
+)
+
+
+def _may_mix_folders(database: str, folder: Path, paths: Iterable[tuple[str, object]]) -> bool:
+    """Return whether paths may depend on who opened a database; its threads keep their folder."""
+    if (folder / database).resolve().is_relative_to(folder.resolve()):
+        return False
+    relative_file = r"(?i)(?!(\w+:)?[/\\]).*\.(parquet|[ct]sv|jsonl?|xlsx|gz)"
+    return any(re.fullmatch(relative_file, path) for path, _ in paths)
