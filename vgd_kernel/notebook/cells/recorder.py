@@ -265,9 +265,9 @@ def _frames(source: str) -> tuple[FrameType | None, FrameType | None]:
     while frame is not None:
         if caller is None and not str(frame.f_globals.get("__name__")).startswith("vgd_kernel."):
             caller = frame
-        if frame.f_code.co_name == "<module>" and (
-            namespace is None or frame.f_globals is namespace
-        ):
+        # IPython 7.34, which Colab has, names a statement by its line
+        is_statement = frame.f_code.co_name.startswith(("<module>", "<cell line:"))
+        if is_statement and (namespace is None or frame.f_globals is namespace):
             statement = frame
             if takes_innermost:
                 break

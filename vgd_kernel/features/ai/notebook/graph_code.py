@@ -268,7 +268,7 @@ def _statements(namespace: Mapping[str, Any]) -> Iterator[tuple[ast.stmt, str]]:
     running = {
         "".join(linecache.getlines(frame.f_code.co_filename)).strip(): line
         for frame, line in traceback.walk_stack(None)
-        if frame.f_globals is namespace and frame.f_code.co_name == "<module>"
+        if frame.f_globals is namespace and frame.f_code.co_name.startswith(("<module>", "<cell "))
     }
     shell = namespace.get("get_ipython", lambda: None)()
     errors = getattr(getattr(shell, "history_manager", None), "exceptions", {})
