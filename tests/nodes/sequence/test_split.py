@@ -6,6 +6,7 @@ from typing import Any
 import pandas as pd
 import pytest
 
+from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.testing import NodeOutcome
 
@@ -98,3 +99,8 @@ def test_values_of_an_object_stay_shared_as_in_node_red(play: Play) -> None:
     values = {"a": {"v": 1}}
     (msg,) = play("split", {}, {"payload": values, "all": values}).outputs[0]
     assert msg["payload"] is msg["all"]["a"]
+
+
+def test_an_undefined_item_leaves_no_property(play: Play) -> None:
+    out = play("split", {}, {"payload": [1, UNDEFINED, 3]}).outputs[0]
+    assert ["payload" in msg for msg in out] == [True, False, True]

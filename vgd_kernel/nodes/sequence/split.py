@@ -365,7 +365,10 @@ def send_pieces(
     """
     parts = msg["parts"]
     others = {type(value) for name, value in msg.items() if name not in ("parts", key)}
-    if key is None or not _PLAIN.issuperset(others.union(map(type, parts.values()))):
+    others.update(map(type, parts.values()))
+    are_plain = _PLAIN.issuperset(map(type, pieces))
+    has_gaps = not are_plain and type(UNDEFINED) in map(type, pieces)  # `put` removes the property
+    if key is None or has_gaps or not _PLAIN.issuperset(others):
         msg = clone(msg)  # first, so that no part shares an object with another property
         parts = msg["parts"]
         for index, piece in enumerate(pieces, first):
@@ -373,7 +376,7 @@ def send_pieces(
             parts["index"] = index
             ctx.send(clone(msg))
         return
-    if not _PLAIN.issuperset(map(type, pieces)):
+    if not are_plain:
         pieces = [clone_value(piece) for piece in pieces]
     shape, shape_of_parts = {**msg, key: None, "parts": None}, {**parts, "index": 0}
     ctx.send_all(_copies(shape, shape_of_parts, key, pieces, first))
