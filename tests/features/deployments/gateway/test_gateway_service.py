@@ -5,6 +5,7 @@ import base64
 import contextlib
 import socket
 import ssl
+from unittest.mock import AsyncMock
 
 import aiohttp
 import bcrypt
@@ -15,6 +16,7 @@ from ports import closed_port, free_port
 from waiting import until
 
 from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.features.deployments.control.orders import Orders
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway import service as gateway
 from vgd_kernel.features.deployments.gateway.ports import Ports
@@ -27,7 +29,9 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.cluster.config import ClusterSettings
+from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.front import Front
@@ -87,7 +91,7 @@ class Machine:
         self.holders = PortHolders(folder / "ports")
         self.default = NetworkSettings.model_construct(set(), http_port=self.port)
 
-    async def worker(self, name, *, settings=None, **options):
+    async def worker(self, name, *, settings=None, more=(), **options):
         options = WorkerOptions(
             f"tcp://127.0.0.1:{closed_port()}",
             name=name,
@@ -95,7 +99,7 @@ class Machine:
             scratch=self.folder,
             **options,
         )
-        services = network_services(settings or self.default, self.holders)
+        services = {**network_services(settings or self.default, self.holders), **dict(more)}
         hosting = host_flows(options, installed(), services, {}, on_shutdown=print, on_scheduler=id)
         return (await self.stack.enter_async_context(hosting)).card
 
@@ -378,7 +382,22 @@ async def test_a_configured_port_that_another_program_holds_is_an_error(machine)
         assert await machine.get("/hook") == "1"
 
 
-async def test_a_worker_answers_in_place_of_its_server_while_that_is_down(machine):
+async def test_a_server_that_stops_stores_what_on_stop_writes(machine):
+    count = "flow.set('stops', (flow.get('stops') || 0) + 1)"
+    flow = hook("/hook")
+    flow[2] = {"id": "work", "type": "function", "z": "tab", "finalize": count, "wires": [["out"]],
+               "func": "msg.payload = String(flow.get('stops')); return msg"}  # fmt: skip
+    scripts = {JavaScriptFactory: MiniRacerFactory()}
+    async with machine.server(await machine.worker("a", more=scripts, embedded=True)) as service:
+        url = await deploy(service, "hook", flow)
+        assert await machine.get(url) == "undefined"
+    async with machine.server(await machine.worker("b", more=scripts, embedded=True)) as service:
+        await until(lambda: service.describe("hook")["urls"])
+        assert await machine.get(service.describe("hook")["urls"][0]["url"]) == "1"
+
+
+async def test_a_worker_answers_in_place_of_its_server_while_that_is_down(machine, monkeypatch):
+    monkeypatch.setattr(Orders, "stop_embedded", AsyncMock())  # as when the server crashes
     card = await machine.worker("a", embedded=True)
     async with machine.server(card) as service:
         await deploy(service, "hook", hook("/hook", "1"))

@@ -544,8 +544,8 @@ class Controller:
         await self._orders.settled(name)
 
     async def close(self) -> None:
-        """Close the links. The workers keep running."""
-        await self._orders.save_embedded()
+        """Stop the flows of embedded workers, and close the links. Other flows keep running."""
+        await self._orders.stop_embedded()
         await self._wirer.close()
         await self._tasks.close()
         await self.uplinks.close()

@@ -53,6 +53,9 @@ from vgd_kernel.system.tasks import TaskSet
 SAVE_LIMIT_S = 3.0
 """How long a stopping server waits for the state of its own workers."""
 
+STOP_LIMIT_S = 6.0
+"""How long it then waits for their flows to stop."""
+
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""
 
@@ -307,18 +310,26 @@ class Orders:
         except VgdError as error:
             logger.warning("%s on %s: %s", op, link.card.name, error)
 
-    async def save_embedded(self) -> None:
-        """Save the state of the replicas that stop with this server."""
-        requests = [
+    async def stop_embedded(self) -> None:
+        """Stop the replicas that end with this server, while it can still store their state.
+
+        They are saved first, in case one does not stop in time.
+        """
+        links = [link for link in self._controller.links.values() if link.card.embedded]
+        saves = [
             self._request(link, "save", name=copy.id)
-            for address, link in self._controller.links.items()
-            for copy in self._controller.machine.copies_on(address)
-            if link.card.embedded
+            for link in links
+            for copy in self._controller.machine.copies_on(link.card.address)
         ]
-        with contextlib.suppress(TimeoutError):
+        try:
             async with asyncio.timeout(SAVE_LIMIT_S):
-                await asyncio.gather(*requests)
+                await asyncio.gather(*saves)
                 await self._states.drain()
+            async with asyncio.timeout(STOP_LIMIT_S):
+                await asyncio.gather(*(self._request(link, "stop_all") for link in links))
+                await self._states.drain()
+        except TimeoutError:
+            logger.warning("Some flows did not stop in time. Their last context changes are lost.")
 
     async def settled(self, name: str) -> None:
         """Wait until a replica's pending stop has finished and its last state is saved."""

@@ -34,6 +34,7 @@ from vgd_kernel.features.deployments.worker.leaders import Leaders
 from vgd_kernel.features.deployments.worker.mesh_member import WorkerMesh
 from vgd_kernel.features.deployments.worker.monitoring import (
     await_delivery,
+    drain,
     read_worker,
     undelivered,
 )
@@ -314,6 +315,9 @@ class Endpoint:
                 return self._lease.give_up()
             case "stop":
                 return await self._host.stop(name, epoch=request.get("epoch"))
+            case "stop_all":
+                await drain(self._host)
+                return await self._host.stop_all()
             case "save":
                 return await self._host.get(name).save()
             case "follow":
