@@ -68,6 +68,8 @@ def test_javascript_gets_a_message_and_returns_one(
         ("\nnothing.there();", "ReferenceError: nothing is not defined (line 2, col 1)"),
         ("throw 'text';", "text"),
         ("return 5;", "type number"),
+        ("return new Date(0);", "type Date"),
+        ("node.send(new Date(0));", "type Date"),
         ("node.error('own', msg);", "own"),
     ],
 )

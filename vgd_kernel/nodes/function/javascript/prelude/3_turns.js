@@ -171,7 +171,12 @@ function results(self, token, msgid, msgs, copy, live = false) {
     }
     return (Array.isArray(port) ? port : [port]).filter(msg => {
       if (msg === null || msg === undefined) return false;
-      if (typeof msg === 'object' && !(msg instanceof Buffer) && !Array.isArray(msg)) {
+      if (
+        typeof msg === 'object' &&
+        !(msg instanceof Buffer) &&
+        !Array.isArray(msg) &&
+        !isDate(msg)
+      ) {
         if (!(count++ === 0 && copy) && msg[TOKEN] === undefined) msg._msgid = msgid;
         return true;
       }
