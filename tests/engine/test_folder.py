@@ -551,6 +551,24 @@ async def test_a_duckdb_file_of_several_folders_gets_a_warning(launch, file, war
     assert len(flow.logs) == warnings
 
 
+@per_thread
+@pytest.mark.parametrize(
+    "code",
+    [
+        "p = 'out/sum.csv'\nif os.path.exists(p): os.remove(p)",
+        "shutil.rmtree('out/sum.csv', ignore_errors=True)\nPath('out/sum.csv').write_text('')",
+        "Path('out/sum.csv').unlink(missing_ok=True)",
+    ],
+)
+async def test_code_does_not_move_to_the_old_place_to_delete_a_file_there(launch, root, code):
+    for folder in (root, root / "a"):
+        (folder / "out").mkdir()
+    (root / "out" / "sum.csv").write_text("mine")
+    imports = "import os, shutil\nfrom pathlib import Path\n"
+    assert await (await launch("a", python("os.getcwd()", imports + code))).ask() == str(root / "a")
+    assert (root / "out" / "sum.csv").read_text() == "mine"
+
+
 async def test_a_folder_late_on_sys_path_has_its_own_modules(launch, root, monkeypatch):
     monkeypatch.setattr(sys, "path", [str(root), *sys.path, "a"])
     flow = await launch("a", python("own_code.PLACE", "import own_code"), shares_modules=True)

@@ -11,11 +11,12 @@ from vgd_kernel.model.runtime.folders import Access, Input
 
 _PATH = re.compile(r"(?!.*://)[^\0\n]{0,200}(?:\w/[^\0\n]{0,200}|\w\.[A-Za-z]\w{0,9})")
 _WORD = re.compile(r"""(>+\s*)?(?:"([^"]*)"|'([^']*)'|([^\s"'<>|;&()=]+))""")
-_STRING = re.compile(r"""(["'`])([^"'`\n]+)\1""")
+_STRING = re.compile(r"""(\b(?i:to)\s+)?(["'`])([^"'`\n]+)\2""")
 _USES_OPEN = re.compile(r"open|(read|to)_(csv|excel|json|pickle|feather|fwf)")
 _READS = re.compile(r"read_\w+|load|loadtxt|genfromtxt")
 _CREATES = re.compile(r"\bcreate\s+(or\s+replace\s+)?(virtual\s+)?table\b", re.IGNORECASE)
 _LOOKS = re.compile(r"connect|exists|isfile|isdir|listdir|scandir|walk|i?glob|Path")
+_OVERWRITES = re.compile(r"remove|unlink|rmtree|rmdir|(write|sink)_\w+|to_parquet|save(z|txt|fig)?")
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +68,28 @@ def python_paths(source: str) -> PythonPaths:
                 paths.setdefault(name, "append")
         modules += [need.name for need in needs if need.is_module]
         inputs += [] if node in guarded else needs
+    for name in (paths.keys() & _overwritten(nodes)) - {each.name for each in inputs}:
+        paths[name] = "write"
     return PythonPaths(tuple(paths.items()), tuple(inputs), tuple(modules))
+
+
+def _overwritten(nodes: list[ast.AST]) -> set[object]:
+    """Return the constants that name what a call deletes or overwrites, also through a variable."""
+    targets: list[ast.AST] = []
+    for node in nodes:
+        match node:
+            case ast.Call(
+                func=ast.Attribute(attr="unlink" | "write_text" | "write_bytes") as method
+            ):
+                targets += [*ast.walk(method), *node.args[: method.attr == "unlink"]]
+            case ast.Call(func=ast.Attribute(attr=name) | ast.Name(id=name), args=[first, *_]):
+                targets += ast.walk(first) if _OVERWRITES.fullmatch(name) else ()
+    variables = {each.id for each in targets if isinstance(each, ast.Name)}
+    for node in nodes:
+        match node:
+            case ast.Assign(targets=[ast.Name(id=name)], value=value) if name in variables:
+                targets += ast.walk(value)
+    return {each.value for each in targets if isinstance(each, ast.Constant)}
 
 
 def database_access(sql: str) -> Access:
@@ -88,7 +110,9 @@ def command_paths(line: str) -> Iterator[tuple[str, Access]]:
 
 def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:
     """Yield the string literals of JavaScript or SQL that may be paths."""
-    return ((text, "read") for _, text in _STRING.findall(code) if _PATH.fullmatch(text))
+    for copy_to, _, text in _STRING.findall(code):
+        if _PATH.fullmatch(text):
+            yield text, "write" if copy_to else "read"
 
 
 _NOT_FOUND = re.compile(r"ModuleNotFoundError: No module named '(\w+)'")
