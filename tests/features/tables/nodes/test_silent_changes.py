@@ -13,6 +13,7 @@ import pytest
 from pyarrow import parquet
 from typed_tables import COLUMNS, comparable
 
+from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -196,6 +197,29 @@ MS = datetime.timedelta(milliseconds=1)
 def test_formulas_on_narrow_and_wide_types(expression, cells, expected):
     result, warnings = calculated(expression, x=cells)
     assert (result.to_pylist(), warnings) == (expected, [])
+
+
+def test_the_largest_of_numbers_and_codes_gets_a_true_warning():
+    result, [warning] = calculated("max(x)", x=["9", "100", "14a"])
+    assert result.to_pylist() == ["14a"] * 3
+    assert "larger than any number" in warning
+
+
+def test_a_sqlite_date_stays_a_date_with_keep_types():
+    with closing(sqlite3.connect("a.db")) as database:
+        database.executescript(
+            "CREATE TABLE t (d DATE); INSERT INTO t VALUES ('2024-01-31'), (NULL)"
+        )
+    flow = Flow()
+    flow.read_table("a.db", keep_types=True).write_table("b.db").write_table("b.parquet")
+    with flow.run() as run:
+        run.wait()
+    expected = [datetime.date(2024, 1, 31), None]
+    assert parquet.read_table("b.parquet")["d"].to_pylist() == expected
+    assert read_table("b.db", Options(keeps_types=True)).frame["d"][0] == expected[0]
+    Path("b.parquet").unlink()
+    exec(flow.to_python(), {"__name__": "__main__"})
+    assert parquet.read_table("b.parquet")["d"].to_pylist() == expected
 
 
 def test_doubtful_results_get_a_warning():

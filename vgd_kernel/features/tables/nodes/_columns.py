@@ -206,9 +206,22 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
     if (kind := functions()["order_kind"](column)) == "number":
         if not functions()["has_letter_codes"](table.frame[name]):
             numbers(table, name, field)  # reports nonnumeric cells
+        elif template.startswith("comparable_text"):
+            table.warn(
+                f'Column "{name}" has numbers and codes with letters, which count as larger than '
+                'any number. To leave the codes out, convert it with "clean table".'
+            )
     elif kind != "text":
         time_values(table, name, kind, field)
     return template.format(table.column(name))
+
+
+def has_mixed_codes(table: Table, name: str) -> bool:
+    """Return whether a text column has mostly numbers, and also codes such as 14a."""
+    if table.frame is None or not is_free_text(table, name):
+        return False
+    column = table.frame[name]
+    return functions()["order_kind"](column) == "number" and functions()["has_letter_codes"](column)
 
 
 def looks_like_numbers(table: Table, name: str) -> bool:

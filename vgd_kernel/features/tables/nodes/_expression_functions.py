@@ -8,7 +8,7 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
 from vgd_kernel.features.tables.nodes._columns import cells as named_cells
-from vgd_kernel.features.tables.nodes._columns import has_lists
+from vgd_kernel.features.tables.nodes._columns import comparable, has_lists, has_mixed_codes
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -346,6 +346,10 @@ def _extreme(name: str) -> Write:
         kinds = {value.kind for value in arguments}
         kind: Kind = "date" if "date" in kinds else "duration" if "duration" in kinds else "number"
         frame, first = scope.table.frame, arguments[0]
+        is_column = kinds == {"text"} and frame is not None and first.column and not arguments[1:]
+        if is_column and has_mixed_codes(scope.table, str(first.column)):
+            code = comparable(scope.table, str(first.column), "expression")
+            return Value(f"{code}.{name}()", "text", is_single=True)
         if arguments[1:]:
             same = in_common_type(scope, arguments, kind)
         else:

@@ -67,8 +67,8 @@ SAME_NUMBER = "which became the same number"
 
 SAME_TEXT = f"had cells that differed only in outer spaces. To keep them, turn on {KEEP_TYPES}"
 _COMMA = (
-    'was read with a decimal comma, so "10,20" is 10.2. Set "Decimal separator" to confirm this, '
-    "or the column type to text"
+    'was read with a decimal comma, so that a cell such as "10,20" is 10.2. Set "Decimal '
+    'separator" to confirm this, or the column type to text'
 )
 _FAR_YEAR = 2040
 """From this year on, a two-digit year may as well be a birth year a century earlier."""

@@ -287,6 +287,10 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         if re.match(r"(DECIMAL|NUMERIC) *\(\d+, *[1-9]", stored):
             with suppress(pa.ArrowInvalid):  # SQLite stores 5.00 as an integer
                 column.values = column.values and column.values.cast(kind)
+        is_day = stored == "DATE" and options.keeps_types and column.name not in options.types
+        if is_day and column.values is None and column.texts is not None:
+            with suppress(pa.ArrowInvalid):  # SQLite does not enforce the type
+                column.values, column.texts = column.texts.cast(pa.date32()), None
         if kind and column.texts is not None and column.texts.null_count == len(rows):
             column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])
     return Cells(columns, range(1, len(rows) + 1), decimal=".")

@@ -131,7 +131,7 @@ def write_rows(
         raise ValueError("the incoming table is empty and has no columns")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
     contents = {name: pd.api.types.infer_dtype(frame[name]) for name in frame.columns}
-    types = {n: "BLOB" if x == "bytes" else "TEXT" for n, x in contents.items()}
+    types = {n: {"bytes": "BLOB", "date": "DATE"}.get(x, "TEXT") for n, x in contents.items()}
     columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, types[n])}" for n in frame.columns]
     rows = (
         [x if isinstance(x, int | float | bytes | None) else str(spell_cell(x)) for x in row]
