@@ -205,6 +205,12 @@ def test_the_largest_of_numbers_and_codes_gets_a_true_warning():
     assert "larger than any number" in warning
 
 
+def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
+    _, [warning] = applied("sort rows", {"d": ["01/02/2024", "03/01/2023"]}, by=[{"column": "d"}])
+    assert "which part is the day" in warning
+    assert calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])[1] == [warning]
+
+
 def test_a_sqlite_date_stays_a_date_with_keep_types():
     with closing(sqlite3.connect("a.db")) as database:
         database.executescript(

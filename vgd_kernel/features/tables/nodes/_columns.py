@@ -213,7 +213,28 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
             )
     elif kind != "text":
         time_values(table, name, kind, field)
+    else:
+        warn_of_unclear_dates(table, name)
     return template.format(table.column(name))
+
+
+def warn_of_unclear_dates(table: Table, name: str) -> None:
+    """Warn if a column is ordered as text, although it has dates."""
+    column = None if table.frame is None else table.frame[name]
+    if (
+        column is not None
+        and looks_like_dates(column)
+        and functions()["order_kind"](column) == "text"
+    ):
+        table.warn(
+            f'Column "{name}" is ordered as text, because its dates do not show which part is the '
+            'day. Convert it with "dates and text".'
+        )
+
+
+def looks_like_dates(column: pd.Series[Any]) -> bool:
+    """Return whether at least half of the strings start like 01/02/2024."""
+    return bool(functions()["matching_share"](column, r"\d\d?[-./]\d\d?[-./]\d{4}\b.*") >= 0.5)
 
 
 def has_mixed_codes(table: Table, name: str) -> bool:

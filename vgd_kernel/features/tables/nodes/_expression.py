@@ -19,7 +19,12 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, ValidationInfo
 
-from vgd_kernel.features.tables.nodes._columns import LongNumber, looks_like_numbers, read_number
+from vgd_kernel.features.tables.nodes._columns import (
+    LongNumber,
+    looks_like_numbers,
+    read_number,
+    warn_of_unclear_dates,
+)
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -414,6 +419,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         exact = scope.decimals if left.is_decimal or right.is_decimal else scope.exact
         return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
     is_by_value = _may_compare_by_value(sign, left, right)
+    for column in filter(None, (left.column, right.column)) if is_by_value else ():
+        warn_of_unclear_dates(scope.table, column)
     left, right = scope.alike(left, right)
     if is_by_value:
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")

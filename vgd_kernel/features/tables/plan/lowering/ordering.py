@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._columns import looks_like_dates
 from vgd_kernel.features.tables.nodes._helpers.notation import UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
@@ -45,8 +46,10 @@ def holds_words(name: str) -> Check:
 
     def judge(evidence: Evidence) -> list[str]:
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
-        if may_be_values and (kind := order_kind(evidence.fetch(column)[name])) != "text":
-            raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
+        if may_be_values:
+            values = evidence.fetch(column)[name]
+            if (kind := "date" if looks_like_dates(values) else order_kind(values)) != "text":
+                raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
         return []
 
     return Check(measure, judge)
