@@ -5,8 +5,10 @@ from __future__ import annotations
 import datetime
 import functools
 import linecache
+import os
 import sqlite3
 import sys
+import time
 import xml.dom.minidom as dom
 from collections import Counter as Counted
 from collections.abc import Callable
@@ -344,11 +346,32 @@ def test_a_numpy_scalar_behaves_as_in_the_notebook():
     assert flow.call({})["payload"] == check({})["payload"]
 
 
-def test_a_node_does_not_change_what_the_caller_sent():
+def test_a_call_does_not_change_its_argument():
     flow, rows = Flow(), [1]
-    flow.inject().python("msg['payload'].append(2)\nreturn msg", name="change").debug()
+    flow.inject().python("msg['payload'].append(2)\nreturn msg").debug()
     with flow.run() as run:
         assert run.call(rows)["payload"] == [1, 2]
-        run.send("change", rows)
-        run.wait()
     assert rows == [1]
+
+
+def test_a_function_of_an_edited_module_is_imported_at_every_rerun(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path)
+    (file := tmp_path / "vat.py").write_text("RATE = 2\ndef gross(x):\n    return x * RATE")
+    from vat import gross
+
+    def add(msg):
+        return {"payload": gross(100)}
+
+    def rerun():
+        flow = Flow()
+        flow.inject().python(add).debug()
+        return flow.call({})["payload"]
+
+    try:
+        assert rerun() == 200
+        file.write_text("RATE = 3\ndef gross(x):\n    return x * RATE + 1")
+        os.utime(file, (time.time() + 1,) * 2)
+        assert [rerun(), rerun()] == [301, 301]
+    finally:
+        del sys.modules["vat"]

@@ -547,11 +547,13 @@ class SharedModules:
         """Have the modules that changed since their import, and their importers, loaded again."""
         files = _imported_from(self._folder)
         edited = [file for name, file in files.items() if self._is_edited(name, file, warn)]
-        for file in edited:
+        # bytecode misses an edit within the same second, also in a node's process
+        for file in {*edited, *filter(_is_newer_than_bytecode, self._folder.glob("*.py"))}:
             for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
                 cached.unlink(missing_ok=True)
         importlib.invalidate_caches()
         stale = _with_importers(files, edited) if edited else []
+        replaced_modules.update(stale)
         # %autoreload loses track of a module that is replaced, and its user wants updates in place
         if "IPython.extensions.autoreload" in sys.modules:
             with contextlib.suppress(Exception):  # the node's own import reports it
@@ -585,6 +587,9 @@ class SharedModules:
 
 
 shared_modules = cache(SharedModules)
+
+replaced_modules: set[str] = set()
+"""The shared modules that were loaded again; a notebook may still have their old functions."""
 
 
 def _compiled_s(file: Path) -> float:

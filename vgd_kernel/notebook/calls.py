@@ -92,7 +92,9 @@ class Calls:
             raise CallError(f"The flow cannot handle the call. {fault}")
         self._watch(end)
         id = f"{CALLER}-{self._run.id[:8]}-{next(self._numbers)}"
-        sent = clone(msg if isinstance(msg, dict) else {"payload": msg})
+        sent = msg if isinstance(msg, dict) else {"payload": msg}
+        if isinstance(msg, dict | list) or hasattr(msg, "shape"):  # data, unlike a model or a lock
+            sent = clone(sent)
         sent |= {"_msgid": id}
         if target["type"] == "link in":
             sent["_linkSource"] = [{"id": id, "node": CALLER}]

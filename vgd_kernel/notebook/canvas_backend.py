@@ -20,6 +20,7 @@ from vgd_kernel.model.document.cases import cases_of
 from vgd_kernel.model.document.partial_runs import nodes_of, starts_of
 from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
 from vgd_kernel.model.flow import Change
+from vgd_kernel.model.message import clone
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
@@ -252,7 +253,7 @@ class CanvasBackend:
         for id, messages in update.relayed.items():
             self.freshness.note(id, was_reused=True)
             for msg in messages:
-                run.send(id, msg)
+                run.send(id, clone(msg))
 
     def _run_part(self, command: dict[str, Any]) -> None:
         """Run part of the flow. If all of it is running, only send a message through that part."""

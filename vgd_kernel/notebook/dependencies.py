@@ -29,6 +29,7 @@ from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
+from vgd_kernel.engine.folder_modules import replaced_modules
 from vgd_kernel.model.errors import FunctionCodeError, Problem
 from vgd_kernel.model.python.cell_names import changes, names_of, queried_by
 from vgd_kernel.model.python.syntax import parse_python
@@ -250,6 +251,9 @@ class Dependencies:
         home, own = getattr(value, "__module__", None), getattr(value, "__name__", None)
         if not isinstance(home, str) or not isinstance(own, str) or home in self._homes:
             return ""
+        if home in replaced_modules and getattr(value, "__qualname__", "") == own:
+            # its file has changed, so a copy would mix new code with old constants
+            return f"from {home} import {own}" + (f" as {name}" if own != name else "")
         steps = home.split(".")
         for end in range(1, len(steps) + 1):  # `plotly.graph_objs`, not `plotly.graph_objs._bar`
             module = ".".join(steps[:end])

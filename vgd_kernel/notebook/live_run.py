@@ -232,7 +232,7 @@ class LiveRun(ExtendedRun):
         return verdict if has_ended else replace(verdict, state="stopped")
 
     def send(self, node: str | NodeId, msg: Message | Any = None) -> None:
-        """Send a copy of a message to a node.
+        """Send a message to a node. As with a queue, the flow gets your objects, not copies.
 
         Args:
             node: The node ID, or its name if that is unique.
@@ -252,7 +252,7 @@ class LiveRun(ExtendedRun):
             msg = {"payload": msg}
         if reasons := engine_loop().call(self._run.reasons, id):
             raise UnknownNodeError(str(Fault.of_problem(reasons[0])))
-        engine_loop().call(self._run.inject, id, clone(msg or {}))
+        engine_loop().call(self._run.inject, id, dict(msg or {}))
 
     def call(
         self,

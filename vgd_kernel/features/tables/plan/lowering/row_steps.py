@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.plan.lowering.reference import (
     parsable,
     result_of,
 )
+from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.python.syntax import parse_python
 
 
@@ -48,7 +49,11 @@ def lower_code(step: TableStep, source: Query) -> Query:
             result = evaluate(lines[at - 1], {TABLE: probe})
             probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
         query = translate(line, query, probe)
-    if reference.warnings and (warnings := step.apply(source.sample.head(0))[1]):  # for any rows
+    try:  # those that any rows give
+        warnings = step.apply(source.sample.head(0))[1] if reference.warnings else []
+    except FieldError:
+        raise NotLowered("The formula's types depend on the text in its columns.") from None
+    if warnings:
         check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings)
         query = Query(lambda table: table, [query], checks=[check])
     return query
