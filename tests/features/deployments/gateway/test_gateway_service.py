@@ -5,6 +5,7 @@ import base64
 import contextlib
 import socket
 import ssl
+from functools import partial
 from unittest.mock import AsyncMock
 
 import aiohttp
@@ -388,10 +389,12 @@ async def test_a_server_that_stops_stores_what_on_stop_writes(machine):
     flow[2] = {"id": "work", "type": "function", "z": "tab", "finalize": count, "wires": [["out"]],
                "func": "msg.payload = String(flow.get('stops')); return msg"}  # fmt: skip
     scripts = {JavaScriptFactory: MiniRacerFactory()}
-    async with machine.server(await machine.worker("a", more=scripts, embedded=True)) as service:
+    start_worker = partial(machine.worker, "a", more=scripts, embedded=True)
+    machine.stack = contextlib.AsyncExitStack()  # an embedded worker ends with its server
+    async with machine.stack, machine.server(await start_worker()) as service:
         url = await deploy(service, "hook", flow)
         assert await machine.get(url) == "undefined"
-    async with machine.server(await machine.worker("b", more=scripts, embedded=True)) as service:
+    async with machine.stack, machine.server(await start_worker()) as service:
         await until(lambda: service.describe("hook")["urls"])
         assert await machine.get(service.describe("hook")["urls"][0]["url"]) == "1"
 

@@ -211,6 +211,12 @@ def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
     assert calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])[1] == [warning]
 
 
+def test_short_phone_numbers_that_become_equal_get_a_warning():
+    [warning] = read("n\n+4930123\n4930123\n").warnings
+    assert "+4930123" in warning
+    assert not read("n\n+5\n5\n").warnings
+
+
 def test_a_sqlite_date_stays_a_date_with_keep_types():
     with closing(sqlite3.connect("a.db")) as database:
         database.executescript(

@@ -206,7 +206,7 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
     if (kind := functions()["order_kind"](column)) == "number":
         if not functions()["has_letter_codes"](table.frame[name]):
             numbers(table, name, field)  # reports nonnumeric cells
-        elif template.startswith("comparable_text"):
+        elif template.startswith("comparable_text") and _has_suffixes(column):
             table.warn(
                 f'Column "{name}" has numbers and codes with letters, which count as larger than '
                 'any number. To leave the codes out, convert it with "clean table".'
@@ -237,12 +237,18 @@ def looks_like_dates(column: pd.Series[Any]) -> bool:
     return bool(functions()["matching_share"](column, r"\d\d?[-./]\d\d?[-./]\d{4}\b.*") >= 0.5)
 
 
+def _has_suffixes(column: pd.Series[Any]) -> bool:
+    """Return whether a cell is like 14a, which may as well be a mistyped number."""
+    return bool(functions()["matching_share"](column, r"\d+[A-Za-z]"))
+
+
 def has_mixed_codes(table: Table, name: str) -> bool:
     """Return whether a text column has mostly numbers, and also codes such as 14a."""
     if table.frame is None or not is_free_text(table, name):
         return False
     column = table.frame[name]
-    return functions()["order_kind"](column) == "number" and functions()["has_letter_codes"](column)
+    is_numeric = functions()["order_kind"](column) == "number"
+    return is_numeric and bool(functions()["has_letter_codes"](column))
 
 
 def looks_like_numbers(table: Table, name: str) -> bool:

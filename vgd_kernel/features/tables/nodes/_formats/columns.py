@@ -25,6 +25,7 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     NotNumbersError,
     as_decimals,
     count,
+    has_prefix,
     matches,
     plain_integers,
     read_numbers,
@@ -186,15 +187,17 @@ def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declar
 def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
     """Return declared text unconverted if different strings became equal; else warn of that."""
     is_strict = is_declared and column.values is None
-    if typed.rule.kind in ("text", "native") or not (
-        is_strict or typed.values.type == pa.float64()
-    ):
+    if typed.rule.kind in ("text", "native"):
+        return typed
+    has_phones = typed.values.type == pa.int64() and has_prefix(column.texts, r"^\+\d{6,}$")
+    if not (is_strict or has_phones or typed.values.type == pa.float64()):
         return typed
     texts = pc.utf8_trim_whitespace(_all_texts(column))
     cells = pa.table({"value": typed.values, "text": texts}).drop_null()
     cells = cells.group_by(["value", "text"], use_threads=False).aggregate([])
     # in a CSV file, 1,000 and 1000 are the same number in two notations
-    keys = cells["text"] if is_strict else pc.replace_substring_regex(cells["text"], r"\D", "")
+    notation = r"[^\d+]" if has_phones else r"\D"
+    keys = cells["text"] if is_strict else pc.replace_substring_regex(cells["text"], notation, "")
     ends = [(name, end) for name in ("key", "text") for end in ("min", "max")]
     groups = cells.append_column("key", keys).group_by("value").aggregate(ends)
     merged = groups.filter(pc.not_equal(groups["key_min"], groups["key_max"])).sort_by("value")

@@ -62,7 +62,7 @@ def plain_integers(texts: Any) -> Any:
         values = texts.cast(pa.int64())
     except pa.ArrowInvalid:
         return None
-    return None if _has_prefix(texts, r"^-?0.|^\+") else values
+    return None if has_prefix(texts, r"^-?0.|^\+") else values
 
 
 def plain_fractions(texts: Any, decimal: str) -> Any:
@@ -75,7 +75,7 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
         values = texts.cast(pa.float64())
     except pa.ArrowInvalid:
         return None
-    return None if _has_prefix(texts, r"^0\d") or rounded_cell(texts, values) else values
+    return None if has_prefix(texts, r"^0\d") or rounded_cell(texts, values) else values
 
 
 def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
@@ -97,7 +97,7 @@ def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
     return styles
 
 
-def _has_prefix(texts: Any, pattern: str) -> bool:
+def has_prefix(texts: Any, pattern: str) -> bool:
     """Return whether a cell that begins with a zero or a sign matches a pattern."""
     for chunk in (chunk for chunk in texts.chunks if chunk.null_count < len(chunk)):
         _, offsets, data = chunk.buffers()
