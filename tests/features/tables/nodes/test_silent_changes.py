@@ -217,6 +217,27 @@ def test_short_phone_numbers_that_become_equal_get_a_warning():
     assert not read("n\n+5\n5\n").warnings
 
 
+@pytest.mark.parametrize(
+    ("texts", "warnings"),
+    [
+        (["a,b\n20.12.2026,01/04/2027"], 1),
+        (["a\n20.12.2026", "a\n01/04/2027"], 1),
+        (["a,b\n20/12/2026,01/04/2027"], 0),
+        (["a\n20/12/2026", "a\n01/04/2027"], 0),
+    ],
+)
+def test_a_date_order_from_another_notation_gets_a_warning(texts, warnings):
+    assert ["another notation" in each for each in read(*texts).warnings] == [True] * warnings
+
+
+def test_the_largest_text_warns_if_numbers_merge():
+    assert "1.10 is equal" in calculated("max(x)", x=["1.10", "1.1"])[1][0]
+    summaries = [{"function": "max", "column": "x"}]
+    assert (
+        "1.10 is equal" in applied("group rows", {"x": ["1.10", "1.1"]}, summaries=summaries)[1][0]
+    )
+
+
 def test_a_sqlite_date_stays_a_date_with_keep_types():
     with closing(sqlite3.connect("a.db")) as database:
         database.executescript(

@@ -205,7 +205,9 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
         table.warn(f'Column "{name}" has lists or objects, which are ordered as text.')
     if (kind := functions()["order_kind"](column)) == "number":
         if not functions()["has_letter_codes"](table.frame[name]):
-            numbers(table, name, field)  # reports nonnumeric cells
+            code = numbers(table, name, field)  # reports nonnumeric cells
+            if template.startswith("comparable_text") and not functions()["has_codes"](column):
+                warn_of_merging(table, name, code)
         elif template.startswith("comparable_text") and _has_suffixes(column):
             table.warn(
                 f'Column "{name}" has numbers and codes with letters, which count as larger than '
@@ -235,6 +237,15 @@ def warn_of_unclear_dates(table: Table, name: str) -> None:
 def looks_like_dates(column: pd.Series[Any]) -> bool:
     """Return whether at least half of the strings start like 01/02/2024."""
     return bool(functions()["matching_share"](column, r"\d\d?[-./]\d\d?[-./]\d{4}\b.*") >= 0.5)
+
+
+def warn_of_merging(table: Table, name: str, code: str) -> None:
+    """Warn if the numbers that some code makes of a text column equate 1.1 and 1.10."""
+    assert table.frame is not None
+    values = evaluate(code, {table.name: table.frame})
+    digits = table.frame[name].astype("string").str.replace(r"\D", "", regex=True)
+    if (digits.groupby(values.to_numpy("float64", na_value=float("nan"))).nunique() > 1).any():
+        table.warn(f'Column "{name}" is taken as numbers, so text such as 1.1 and 1.10 is equal.')
 
 
 def _has_suffixes(column: pd.Series[Any]) -> bool:

@@ -8,7 +8,12 @@ from dataclasses import dataclass, replace
 from difflib import get_close_matches
 
 from vgd_kernel.features.tables.nodes._columns import cells as named_cells
-from vgd_kernel.features.tables.nodes._columns import comparable, has_lists, has_mixed_codes
+from vgd_kernel.features.tables.nodes._columns import (
+    comparable,
+    has_lists,
+    has_mixed_codes,
+    warn_of_merging,
+)
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
@@ -368,7 +373,8 @@ def _extreme(name: str) -> Write:
         if kinds != {"text"} and _lacks_values(scope, column):
             return same[0].like(f'column_summary({column}, "{name}")')
         if kinds == {"text"} and frame is not None and first.column:
-            is_code = functions()["has_codes"](frame[first.column])
+            if not (is_code := functions()["has_codes"](frame[first.column])):
+                warn_of_merging(scope.table, first.column, column)
             code = f"comparable_text({first.code}).{name}()"
             return Value(code, "text" if is_code else "number", is_single=True, is_numeral=is_code)
         return replace(same[0].like(f"{column}.{name}()"), is_single=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from itertools import starmap
@@ -126,13 +126,15 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         decimal=options.decimal or (next(iter(marks)) if len(marks) == 1 else ""),
         date_order=options.date_order or (next(iter(orders)) if len(orders) == 1 else ""),
     )
+    examples = [each.rule for each in typed.values()]
     is_declared, changed = reading.guesses.get("format") != "csv", dict[str, list[str]]()
     for column in cells.columns:
         if typed[column.name].rule.doubt:
             is_usual = cells.decimal and not marks and not count(matches(column.texts, ","))
             usual = replace(settled, decimal=cells.decimal) if is_usual else settled
             typed[column.name] = type_column(column, usual)
-            typed[column.name].rule.is_settled = True
+            (rule := typed[column.name].rule).is_settled = True
+            rule.caveat = rule.caveat or borrowed_order(rule, examples)
         is_guessed = not (options.types.get(column.name) or options.keeps_types)
         if is_guessed and column.texts is not None and column.is_text:
             if not is_declared and (own := typed[column.name]).values.type == pa.float64():
@@ -182,6 +184,18 @@ def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declar
     typed.rule.caveat = ""
     typed = _unmerged(column, typed, is_declared=is_declared)
     return typed.remark or typed.rule.caveat
+
+
+def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
+    """Return a caveat if dates took their order from others that are written differently."""
+
+    def notation(each: Rule) -> set[str]:
+        return {re.sub(r"%[dm]", "", re.split("[ T]", text)[0]) for text in each.formats}
+
+    shown = {text for each in examples if each.order for text in notation(each)}
+    if not (rule.order and shown) or notation(rule) & shown:
+        return ""
+    return 'took the order of day and month from dates in another notation. Set "Date order"'
 
 
 def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:

@@ -14,7 +14,11 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._columns import type_warnings
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, unique_names
-from vgd_kernel.features.tables.nodes._formats.columns import SAME_NUMBER, merge_remark
+from vgd_kernel.features.tables.nodes._formats.columns import (
+    SAME_NUMBER,
+    borrowed_order,
+    merge_remark,
+)
 from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
 from vgd_kernel.features.tables.nodes._formats.options import (
@@ -117,10 +121,15 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         if len(guesses := {part.guesses.get(key) for _, part in parts} - {None}) == 1:
             settled[name] = guesses.pop()
     options_of = {}
+    examples = [rule for _, part in parts for rule in part.rules.values()]
     for at, (source, part) in enumerate(parts):
         if settled and any(rule.doubt for rule in part.rules.values()):
             options_of[at] = replace(options, **settled)
-            parts[at] = source, _read(source, options_of[at])
+            parts[at] = source, (again := _read(source, options_of[at]))
+            for name, rule in again.rules.items():
+                is_settled = name in part.rules and part.rules[name].doubt
+                if is_settled and (caveat := borrowed_order(rule, examples)):
+                    again.warnings.append(f"Column {quoted(name)} {caveat}.")
     kinds: dict[str, dict[str, str]] = {}
     for source, part in parts:
         for label, column in part.frame.items():
