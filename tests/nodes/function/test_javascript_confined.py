@@ -82,3 +82,10 @@ net.connect({ ...msg.to, lookup }).on('data', data => node.send({ payload: Strin
 async def test_code_does_not_start_below_the_level_that_the_policy_demands():
     with pytest.raises(FlowInvalidError, match="JavaScript does not run inside it"):
         await confined("for (;;) return msg;", [{}], policy={"least_level": "namespaces"})
+
+
+@pytest.mark.parametrize("modules", [(), ("os",)])
+async def test_dates_have_the_time_zone_of_the_process(monkeypatch, modules):
+    monkeypatch.setenv("TZ", "Asia/Tokyo")
+    code = "return { payload: new Date(0).getHours() };"
+    assert await confined(code, [{}], *modules) == ([9], [])

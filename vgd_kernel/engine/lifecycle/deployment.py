@@ -42,7 +42,7 @@ from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry
 
-_MOVE_MATTERS = re.compile(r"function|inject|exec|link call|http req|mqtt|tcp|udp|websocket")
+_MOVE_MATTERS = re.compile(r"function|switch|inject|exec|link call|http req|mqtt|tcp|udp|websocket")
 """The types that lose something when they restart."""
 
 
@@ -337,7 +337,10 @@ class Deployer:
         known = set(self._world.plan.problems)
         moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
         if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
-            text = "Connections close, timers, variables and context.x are lost, and On Start runs"
+            text = (
+                "Connections close, On Start runs, and timers, variables, previous values and "
+                "context.x are lost"
+            )
             text = f"Unmodified nodes change their engine and restart: {names}. {text}."
             self._world.reports.log(None, "warn", text)
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
