@@ -523,18 +523,6 @@ async def test_a_module_that_was_saved_before_its_import_stays(
         del sys.modules["own_code"]
 
 
-async def test_autoreload_keeps_its_module(launch, root, monkeypatch):
-    monkeypatch.syspath_prepend(root)
-    monkeypatch.setitem(sys.modules, "IPython.extensions.autoreload", os)
-    node = python("own_code.PLACE", "import own_code")
-    assert await (await launch("", node, shares_modules=True)).ask() == "root"
-    module = sys.modules["own_code"]
-    (root / "own_code.py").write_text("PLACE = 'edited'")
-    os.utime(root / "own_code.py", (time.time() + 1,) * 2)
-    assert await (await launch("", node, shares_modules=True)).ask() == "edited"
-    assert sys.modules.pop("own_code") is module
-
-
 async def test_a_shared_module_from_another_folder_gets_a_warning(launch, root, monkeypatch):
     monkeypatch.setattr(sys, "path", [str(root / "a"), str(root), *sys.path])
     flow = await launch("", python("own_code.PLACE", "import own_code"), shares_modules=True)

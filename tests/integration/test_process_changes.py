@@ -138,6 +138,30 @@ def test_a_fresh_interpreter_is_unchanged(root, code):
     assert result.returncode == 0, result.stderr
 
 
+AUTORELOAD = """
+import os, pathlib, sys, time
+from IPython import InteractiveShell
+sys.path.insert(0, os.getcwd())
+file, shell = pathlib.Path("vat.py"), InteractiveShell.instance()
+file.write_text("RATE = 2\\ndef gross(x):\\n    return x * RATE\\n")
+for cell in ("%load_ext autoreload", "%autoreload 2", "from vat import gross"):
+    shell.run_cell(cell).raise_error()
+import vgd_kernel as vgd
+flow = vgd.Flow()
+flow.inject().python("import vat; return {'payload': vat.gross(1)}").debug()
+assert flow.call({})["payload"] == 2
+module = sys.modules["vat"]
+file.write_text("RATE = 3\\ndef gross(x):\\n    return x * RATE + 30\\n")
+os.utime(file, (time.time() + 2,) * 2)
+assert flow.call({})["payload"] == shell.user_ns["gross"](1) == 33
+assert sys.modules["vat"] is module
+"""
+
+
+def test_a_run_and_autoreload_agree_on_an_edited_module(tmp_path):
+    subprocess.run((sys.executable, "-c", AUTORELOAD), cwd=tmp_path, check=True)
+
+
 def test_the_client_draws_no_random_numbers():
     subprocess.run((sys.executable, "-c", RANDOM), check=True)
 

@@ -13,7 +13,6 @@ also has its own `sys.path`, so that the project folders which it adds are priva
 from __future__ import annotations
 
 import builtins
-import contextlib
 import importlib
 import os
 import re
@@ -552,14 +551,9 @@ class SharedModules:
             for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
                 cached.unlink(missing_ok=True)
         importlib.invalidate_caches()
-        stale = _with_importers(files, edited) if edited else []
+        is_current = not edited or _autoreload([name for name in files if files[name] in edited])
+        stale = [] if is_current else _with_importers(files, edited)
         replaced_modules.update(stale)
-        # %autoreload loses track of a module that is replaced, and its user wants updates in place
-        if "IPython.extensions.autoreload" in sys.modules:
-            with contextlib.suppress(Exception):  # the node's own import reports it
-                for name in sorted(stale, key=list(sys.modules).index):  # importers finish last
-                    importlib.reload(sys.modules[name])
-                stale = []
         for name in stale:
             sys.modules.pop(name, None)
         self._seen, self._count = {}, 0
@@ -598,6 +592,18 @@ def _compiled_s(file: Path) -> float:
 
 def _is_newer_than_bytecode(file: Path) -> bool:
     return not sys.dont_write_bytecode and 0 < _compiled_s(file) < _modified_s(file)
+
+
+def _autoreload(names: Iterable[str]) -> bool:
+    """Let ``%autoreload`` update modules if it tracks them; it loses those that are replaced."""
+    try:
+        magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
+        is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
+    except (KeyError, AttributeError):
+        return False
+    if is_tracked:
+        magics.autoreload("")
+    return is_tracked
 
 
 def _spec_of(name: str) -> object:

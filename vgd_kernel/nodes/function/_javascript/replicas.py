@@ -249,7 +249,7 @@ class Replica:
             self.refresh((key,))
             if self.engine.isolates and (text := self._request("exact", key)):
                 return self.engine.value_of(text)
-        return ObjectValue("instance", name="Map, Set or similar")
+        return ObjectValue("instance", name="Map, Set, typed array, Error, BigInt or sparse array")
 
     def close(self) -> None:
         """Fetch what only the engine has, and leave the mirror."""
