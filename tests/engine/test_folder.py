@@ -6,6 +6,7 @@ import sqlite3
 import sys
 import time
 from contextlib import closing
+from importlib.util import find_spec
 from pathlib import Path
 
 import pytest
@@ -54,7 +55,8 @@ def root(tmp_path, monkeypatch):
         (folder / "t.csv").write_text(f"place,n\n{name},1\n")
         (folder / "own_code.py").write_text(f"PLACE = {name!r}\nclass Thing:\n    place = PLACE\n")
     monkeypatch.chdir(tmp_path)
-    return tmp_path
+    yield tmp_path
+    sys.modules.pop("own_code", None)
 
 
 @pytest_asyncio.fixture
@@ -657,6 +659,8 @@ async def test_an_alias_stands_for_the_own_module_during_and_after_a_run(launch,
         names = {}
         exec("from own_code import *", names)
         import own_code
+
+        assert find_spec("own_code").origin == str(root / "own_code.py")
 
     try:
         assert names["PLACE"] == "root"

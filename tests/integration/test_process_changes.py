@@ -8,6 +8,8 @@ import interpreter_state
 import pytest
 from kernels import kernel_manager
 
+from vgd_kernel.system import thread_directory
+
 pytestmark = pytest.mark.integration
 
 SETUP = f"""
@@ -160,6 +162,24 @@ assert sys.modules["vat"] is module
 
 def test_a_run_and_autoreload_agree_on_an_edited_module(tmp_path):
     subprocess.run((sys.executable, "-c", AUTORELOAD), cwd=tmp_path, check=True)
+
+
+LAZY = """
+import vgd_kernel as vgd
+flow = vgd.Flow()
+flow.inject().python("import polars; return {'payload': polars.scan_csv('t.csv')}").debug()
+flow.save("a/lazy.flow.json")
+assert flow.call({})["payload"].collect().item() == "a"
+"""
+
+
+@pytest.mark.skipif(
+    not thread_directory.is_supported(), reason="this system denies unshare(CLONE_FS)"
+)
+def test_a_library_that_a_node_imports_first_keeps_the_flows_folder(root):
+    (root / "t.csv").write_text("place\nroot\n")
+    (root / "a" / "t.csv").write_text("place\na\n")
+    subprocess.run((sys.executable, "-c", LAZY), cwd=root, check=True)
 
 
 def test_the_client_draws_no_random_numbers():

@@ -281,7 +281,14 @@ class FolderModules:
         if not self.has(absolute):
             if absolute in _alias_users and absolute not in _process_modules:  # another run's
                 raise ModuleNotFoundError(f"No module named {absolute!r}", name=absolute)
+            count = len(sys.modules)
             module = builtins.__import__(name, globals, locals, fromlist or (), level)
+            if (
+                len(sys.modules) != count
+                and len(self._folders) > 1
+                and thread_directory.is_supported()
+            ):
+                patches.make_library_paths_absolute()
             separate_joblib()
             return module
         module = self.load(absolute)
@@ -429,7 +436,7 @@ class _Alias(ModuleType):
         own = _process_module(name, may_import=attribute == "__all__" or attribute[:2] != "__")
         if own and f"{name}.{attribute}" in _alias_users and not hasattr(own, attribute):
             _process_module(f"{name}.{attribute}", may_import=True)  # its import found an alias
-        if own is not None and attribute != "__spec__":
+        if own is not None:
             return getattr(own, attribute)
         return super().__getattribute__(attribute)
 
