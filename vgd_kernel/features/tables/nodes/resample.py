@@ -25,10 +25,11 @@ _CLOCK_PERIODS = {"second": ("s", 60), "minute": ("min", 60), "hour": ("h", 24)}
 class Resample(TableStep):
     """Aggregates a time series by minute, hour, day, week or month, including empty periods.
 
-    Periods follow the time zone of the **time column** and are labeled with their start. Weeks
-    start on Monday. Each group gets every period from its first to its last; counts are 0 in
-    **empty periods**. Rows without a time form their own row, so totals stay correct. The
-    aggregations are those of *group rows*.
+    Periods follow the time zone of the **time column** and are labeled with their start, which
+    is a local time without the zone if they are longer than an hour. Weeks start on Monday. Each
+    group gets every period from its first to its last; counts are 0 in **empty periods**. Rows
+    without a time form their own row, so totals stay correct. The aggregations are those of *group
+    rows*.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group and period.
     """
