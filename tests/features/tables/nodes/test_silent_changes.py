@@ -238,6 +238,13 @@ def test_the_largest_text_warns_if_numbers_merge():
     )
 
 
+def test_a_format_without_colons_reads_two_offsets():
+    cells = {"s": ["20241027 0200+0200", "20241027 0200+0100"]}
+    fields = {"column": "s", "action": "read", "order": "format", "format": "%Y%m%d %H%M%z"}
+    table, _ = applied("dates and texts", cells, **fields)
+    assert [each.astimezone(datetime.UTC).hour for each in table["s"].to_pylist()] == [0, 1]
+
+
 def test_a_sqlite_date_stays_a_date_with_keep_types():
     with closing(sqlite3.connect("a.db")) as database:
         database.executescript(

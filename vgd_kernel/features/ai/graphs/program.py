@@ -1,4 +1,4 @@
-"""The `Program` interface of a compiled graph, and its implementation for drawn graphs."""
+"""The `Program` interface of a compiled graph, its serializer, and the program of drawn graphs."""
 
 from __future__ import annotations
 

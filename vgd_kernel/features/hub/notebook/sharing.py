@@ -1,4 +1,4 @@
-"""Notebook functions that list a hub user's shares."""
+"""Notebook functions that create and list a hub user's shares."""
 
 from __future__ import annotations
 

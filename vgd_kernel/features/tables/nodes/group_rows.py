@@ -62,9 +62,10 @@ class GroupRows(TableStep):
 
     Rows with the same values in the **Group by** columns form a group. With no columns selected,
     the entire table is one group. Rows with a missing key form their own group, so totals stay
-    correct. Aggregations ignore missing values, and a sum of none is 0. With no aggregations, the
-    node counts the rows. Quantiles are interpolated, like Excel's PERCENTILE. The correlation is
-    Pearson's. *Join as text* lists a group's values in row order.
+    correct. Aggregations ignore missing values, and a sum of none is 0. With groups but no
+    aggregations, the node counts the rows; with neither, it passes the table on. Quantiles are
+    interpolated, like Excel's PERCENTILE. The correlation is Pearson's. *Join as text* lists a
+    group's values in row order.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group, sorted by key.
     Text in a numeric column is treated as missing, and a warning gives the row. Integer sums above

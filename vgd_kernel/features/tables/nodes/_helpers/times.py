@@ -43,6 +43,8 @@ def zone_of(moments: Any, local: Any) -> datetime.tzinfo | None:
 def parse_times(values: Any, format: str = "ISO8601") -> Any:
     """Parse dates. Times with UTC offsets get a zone that shows their local time, or else UTC."""
     texts, suffix = values.astype("string"), r"(:\d\d(?:\.\d+)?) ?(?:Z|[-+]\d\d(?::?\d\d)?)$"
+    if "%z" in format and ":" not in format:
+        suffix = r"(\d) ?(?:Z|[-+]\d\d(?::?\d\d)?)$"
     if not texts.str.contains(suffix.replace("(", "(?:", 1)).any():
         times = pd.to_datetime(values, format=format, errors="coerce")
         return times.dt.as_unit("us") if times.dt.unit == "s" and not times.count() else times
