@@ -58,7 +58,7 @@ function groupsOf({ id: tab, parent }) {
 
 /**
  * Return the catch or status nodes that hear a node, each with its message. `handle` is Node-RED's
- * method for one flow. What a subflow does not handle goes on as a report of its instance.
+ * method for one flow. A report that a subflow does not handle is passed to its instance.
  */
 function listeners(node, kind, handle) {
   const heard = [];
