@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import os
 import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
@@ -21,7 +20,7 @@ from vgd_kernel.services.nodejs.functions import launcher
 from vgd_kernel.services.nodejs.functions.confined import ConfinedProcess
 from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
-from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX
+from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX, whole_environment
 
 _HERE = Path(__file__).parent
 
@@ -96,7 +95,7 @@ class FunctionSidecarFactory:
         launcher = launcher_for(policy, readable, is_isolate=not needs_nodejs)
         nodejs = find_nodejs(self.node) if needs_nodejs else NodeJs(Path(sys.executable), ())
         variables = {name: text for name, text in environment.items() if name != "NODE_OPTIONS"}
-        if zone := os.environ.get("TZ"):  # for dates; sandboxed Python has it too
+        if zone := whole_environment().get("TZ"):  # for dates; sandboxed Python has it too
             variables.setdefault("TZ", zone)
 
         def launch_in(scratch: str) -> Launch:
