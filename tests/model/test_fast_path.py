@@ -1,6 +1,7 @@
 """Which functions leave the Python engine, and which stay."""
 
 import pytest
+from nodered import flow_files
 from nodered.function_bodies import ORDINARY
 
 from vgd_kernel.model.js.fast_path import differences, restart_losses
@@ -32,6 +33,7 @@ def tab(*nodes, z="t"):
         ["node.send({payload: 1}, false); msg.at = new Date(); return msg", {"type": "delay"}],
         ["await new Promise(done => setTimeout(done, 5)); return msg"],
         ["node.send({payload: {all: [1]}}, false)"],
+        ["node.send({payload: {all: [1]}}, false)", "context.get('seen').n++"],
         ["setTimeout(() => node.status({}), 5); return msg"],
         ["setTimeout(() => node.send(msg), 5); return null"],
         ["msg.payload = {class: 1, at: new Date().toJSON()}; return msg"],
@@ -72,6 +74,8 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         ["const o = {}; flow.set('a', o); flow.set('b', o)"],
         ["const o = {}; node.send({o}, false); o.n = 1"],
         ["const o = {}; node.send({o}, false); node.send({o}, false)", "msg.o.n = 1"],
+        ["node.send({o: msg.o}, false); return msg", "flow.set('o', msg.o)", "flow.get('o').n++"],
+        ["node.send({inner: msg}, false); return msg", "msg.n = 1; return msg"],
         ["flow.get('current').n++; return {payload: flow.get('all')[0].n * 1}"],
         ["return msg", {"type": "switch", "rules": [{"t": "regex", "v": "^.$"}]}],
         ["msg.payload[0] = 1; return msg"],
@@ -168,3 +172,8 @@ def test_branches_share_the_body_of_a_request(first, expected):
         {"id": "reads", "type": "function", "func": "return {payload: msg.req.body.n}"},
     ]
     assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected
+
+
+@pytest.mark.parametrize("name", flow_files.names("fanout"))
+def test_the_ordinary_flows_of_the_benchmarks_stay(name):
+    assert differences(flow_files.read(name)) == {}

@@ -133,8 +133,10 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
             id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
         ]
         interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
+        is_linked = any(PART in link for link in total.links)
+        changes_parts = PART in total.changed or (is_linked and total.changed)
         for id, use in functions:
-            is_copied = (use.typed or use.uncloned) and total.changed
+            is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
             is_stale = id in readers and PART in total.changed
             if is_copied or is_stale or (shared and (id in users or not users)):
                 result.setdefault(id, _SHARED)
@@ -319,17 +321,17 @@ def _use_of_code(source: str) -> _Use | Difference:
         return Difference(cause, "other nodes get a copy, or only its data")
     held = code.reachable(code.timed | code.awaited)
     is_stored = held & in_contexts or any(name.startswith(KEY) for name in held)
-    is_changed = code.reachable(code.uncloned) & (code.changed | held)
+    messages = code.sent
+    for _ in range(2):  # the arrays of outputs, and of an output's messages
+        messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))
+    changed = code.changed | messages  # any node may change a message itself
+    is_changed = code.reachable(code.uncloned) & (changed | held)
     if is_stored or is_changed or code.reachable(code.timed) & code.reachable(code.returned):
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED
     if any(" " in name for a, b in combinations(places.values(), 2) for name in a & b):
         return _SHARED  # an object that it makes and stores twice outlasts this code
-    messages = code.sent
-    for _ in range(2):  # the arrays of outputs, and of an output's messages
-        messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))
-    changed = code.changed | messages  # any node may change a message itself
     changed |= {PART} if changed & in_contexts & sent & (messages | {MESSAGE}) else SCALAR
     places[PART] = sent
     return _Use(
