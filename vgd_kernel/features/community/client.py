@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.features.community.palette.questions import CHANGING
+from vgd_kernel.features.community.palette.requests import CHANGING
 from vgd_kernel.services.base_client import BaseClient, Json
 
 

@@ -13,9 +13,8 @@ from vgd_server.people import Person, person_of
 from vgd_kernel.features.audit.extension import note
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.community.installed import palette_manager
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.manager import PaletteManager
-from vgd_kernel.features.community.palette.questions import CHANGING, READING
+from vgd_kernel.features.community.palette.requests import CHANGING, READING, PackageError
 
 _NO_ARGUMENTS = frozenset({"space", "token", "_xsrf"})
 

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.forms import EDITOR
 from vgd_kernel.features.community.palette.manager import PaletteManager
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.settings import PaletteSettings
 
 

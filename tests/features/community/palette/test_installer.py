@@ -2,10 +2,10 @@
 
 import pytest
 
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.install_task import InstallTask
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.npm import explain
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.settings import PaletteSettings
 
 pytestmark = pytest.mark.integration

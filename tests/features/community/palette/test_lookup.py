@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.lookup import NO_SEARCH, Lookup
+from vgd_kernel.features.community.palette.requests import PackageError
 
 
 @pytest.mark.integration

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.community.palette.errors import PackageError
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import as_allowed, is_allowed, parse_spec
 from vgd_kernel.settings import read_settings
 

@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.remote import can_ask, print_rows, space, take_json
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.features.community.palette.errors import PackageError
+from vgd_kernel.features.community.palette.requests import PackageError
 
 NAME = "palette"
 HELP = "search, install, list and remove community node packages from npm"

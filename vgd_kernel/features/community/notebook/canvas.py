@@ -8,7 +8,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.community.installed import own_palette
-from vgd_kernel.features.community.palette.questions import CHANGING, READING
+from vgd_kernel.features.community.palette.requests import CHANGING, READING
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.settings import whole_environment
 

@@ -13,10 +13,10 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 
 from vgd_kernel.features.community.packages import Package
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.lookup import checked
 from vgd_kernel.features.community.palette.manifests import Json, table
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import PackageSpec, parse_spec
 from vgd_kernel.system.files import read_json_object
 

@@ -8,10 +8,10 @@ import threading
 from collections.abc import Callable, Sequence
 from functools import partial
 
-from vgd_kernel.features.community.palette.errors import InstallCancelledError
 from vgd_kernel.features.community.palette.installer import Installer
 from vgd_kernel.features.community.palette.manifests import Json
 from vgd_kernel.features.community.palette.npm import Cancellation
+from vgd_kernel.features.community.palette.requests import InstallCancelledError
 from vgd_kernel.model.errors import VgdError
 
 logger = logging.getLogger(__name__)

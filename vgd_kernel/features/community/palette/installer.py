@@ -18,9 +18,9 @@ from pathlib import Path
 
 from vgd_kernel.features.community.packages import packages_in
 from vgd_kernel.features.community.palette import manifests
-from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
 from vgd_kernel.features.community.palette.manifests import Json, table
 from vgd_kernel.features.community.palette.npm import Cancellation, Npm
+from vgd_kernel.features.community.palette.requests import InstallCancelledError, PackageError
 from vgd_kernel.features.community.palette.specs import (
     PackageSpec,
     as_allowed,

@@ -8,9 +8,9 @@ from contextlib import suppress
 from pathlib import Path
 
 from vgd_kernel.features.community.palette import manifests
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.manifests import Json, table
 from vgd_kernel.features.community.palette.npm import UNREACHABLE, Npm
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import (
     as_allowed,
     is_allowed,

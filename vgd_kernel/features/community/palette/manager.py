@@ -10,13 +10,13 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from vgd_kernel.features.community.catalogue import Catalogue
-from vgd_kernel.features.community.palette.errors import PackageError
 from vgd_kernel.features.community.palette.forms import EDITOR, OriginalForms
 from vgd_kernel.features.community.palette.install_task import InstallTask
 from vgd_kernel.features.community.palette.installer import Installer, Installers
 from vgd_kernel.features.community.palette.lookup import Lookup, checked
 from vgd_kernel.features.community.palette.manifests import Json
 from vgd_kernel.features.community.palette.npm import Npm
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import as_allowed, parse_spec
 from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.features.community.user_settings import PackageRules
@@ -94,7 +94,7 @@ class PaletteManager:
         }
 
     def answer(self, question: str, arguments: Mapping[str, Any]) -> Json:
-        """Answer one of `vgd_kernel.features.community.palette.questions`.
+        """Answer one of `vgd_kernel.features.community.palette.requests`.
 
         Raises:
             PackageError: There is no such question, it takes other arguments, or is refused.

@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.community.palette.errors import InstallCancelledError, PackageError
+from vgd_kernel.features.community.palette.requests import InstallCancelledError, PackageError
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.system.process import PIPE, kill_group, spawn
 

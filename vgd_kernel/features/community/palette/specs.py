@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 
-from vgd_kernel.features.community.palette.errors import PackageError
+from vgd_kernel.features.community.palette.requests import PackageError
 
 MAX_SPEC_LENGTH = 214
 """The maximum length of a spec, which is npm's limit for a name."""

@@ -11,7 +11,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from typing import Any, NoReturn
 
-from vgd_kernel.features.community.palette.errors import PackageError
+from vgd_kernel.features.community.palette.requests import PackageError
 from vgd_kernel.features.community.palette.specs import parse_spec
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.node_sets import CORE, NodeSet, set_page

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, get_args
 
 from vgd_kernel.equipment import sandbox_site
-from vgd_kernel.features.community.palette.questions import CHANGING, READING
+from vgd_kernel.features.community.palette.requests import CHANGING, READING
 from vgd_kernel.features.nodered.admin.access import allows
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.nodes import refuse_used_module

@@ -1,0 +1,17 @@
+"""The names of the palette manager's requests, and their errors; forwarders import only this."""
+
+from vgd_kernel.model.errors import FlowError
+
+READING = ("details", "form", "form-file", "list", "progress", "search")
+"""The read-only requests."""
+
+CHANGING = ("add", "add-editor", "cancel", "remove")
+"""The requests that need the ``palette:change`` permission."""
+
+
+class PackageError(FlowError):
+    """A package cannot be found, installed or removed."""
+
+
+class InstallCancelledError(PackageError):
+    """The user canceled an installation."""
