@@ -1,6 +1,7 @@
 """Runs of several folders in one process: their files, their code and their imports."""
 
 import asyncio
+import importlib
 import os
 import sqlite3
 import sys
@@ -8,6 +9,7 @@ import time
 from contextlib import closing
 from importlib.util import find_spec
 from pathlib import Path
+from types import ModuleType
 
 import pytest
 import pytest_asyncio
@@ -651,7 +653,7 @@ async def test_an_idle_run_has_nothing_in_sys_modules(launch):
     assert "own_code" not in sys.modules
 
 
-async def test_an_alias_stands_for_the_own_module_during_and_after_a_run(launch, root, monkeypatch):
+async def test_an_import_while_a_node_works_gives_the_users_own_module(launch, root, monkeypatch):
     monkeypatch.syspath_prepend(root)
     flow = await launch("a", python("own_code.PLACE", "import own_code"))
     assert await flow.ask() == "a"
@@ -661,15 +663,57 @@ async def test_an_alias_stands_for_the_own_module_during_and_after_a_run(launch,
         import own_code
 
         assert find_spec("own_code").origin == str(root / "own_code.py")
+        assert type(own_code) is ModuleType
+        assert importlib.reload(own_code) is importlib.import_module("own_code") is own_code
 
     try:
         assert names["PLACE"] == "root"
+        assert sys.modules["own_code"] is own_code
         own_code.PLACE = "changed"
         assert (own_code.PLACE, await flow.ask()) == ("changed", "a")
         await flow.run.stop()
         assert own_code.PLACE == sys.modules["own_code"].PLACE == "changed"
     finally:
         sys.modules.pop("own_code", None)
+
+
+async def test_the_user_cannot_import_what_only_the_flow_has(launch, root):
+    (root / "a" / "private.py").touch()
+    flow = await launch("a", python("1", "import private"))
+    await flow.ask()
+    with flow.run.options.folder.aliases, pytest.raises(ModuleNotFoundError):
+        import private  # noqa: F401
+
+
+async def test_a_package_that_the_user_imports_while_a_node_works_is_whole(
+    launch, root, monkeypatch
+):
+    monkeypatch.syspath_prepend(root)
+    for folder in (root, root / "a"):
+        (folder / "kit").mkdir()
+        (folder / "kit" / "__init__.py").write_text("from . import first")
+        for name in ("first", "second", "third"):
+            (folder / "kit" / f"{name}.py").write_text("import own_code")
+    flow = await launch("a", python("msg['payload'].own_code.PLACE", "import kit.second"))
+    try:
+        await flow.ask(payload=None)
+        with flow.run.options.folder.aliases:
+            import kit.third
+            from kit import second
+
+        parts = (kit.first, second, kit.third)
+        assert [await flow.ask(payload=part) for part in parts] == ["root"] * 3
+        assert tuple(sys.modules[part.__name__] for part in parts) == parts
+    finally:
+        for name in ("kit", "kit.first", "kit.second", "kit.third"):
+            sys.modules.pop(name, None)
+
+
+@pytest.mark.parametrize("fields", [{}, {"run_in": "thread"}])
+async def test_a_node_can_reload_a_module_of_its_folder(launch, fields):
+    code = "from importlib import reload\nimport own_code\nown_code.PLACE = 'changed'"
+    flow = await launch("a", python("reload(own_code).PLACE", code, **fields))
+    assert await flow.ask() == "a"
 
 
 async def test_missing_inputs_are_named_before_the_first_message(launch):

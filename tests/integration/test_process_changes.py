@@ -43,7 +43,7 @@ ONE_RUN = """
 for _ in range(2):
     run = start("a")
     check(run, "a!")
-    assert {"builtins.open", "io.open", "finders"} <= set(changes(before))
+    assert {"builtins.open", "builtins.__import__", "finders"} <= set(changes(before))
     run.stop()
     assert changes(before) == [], changes(before)
 """
@@ -104,6 +104,17 @@ with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
     assert changes(before) == [], changes(before)
 """
 
+IDLE_TABLE_LIBRARIES = """
+import polars, pyarrow.fs
+def functions():
+    return polars.SQLContext.execute, pyarrow.fs._resolve_filesystem_and_path
+originals = functions()
+run = start("a")
+check(run, "a!")
+run.stop()
+assert functions() == originals
+"""
+
 
 @pytest.fixture
 def root(tmp_path):
@@ -124,6 +135,7 @@ def root(tmp_path):
         WITHOUT_A_RUN,
         INTERRUPT + ONE_RUN,
         LIBRARIES,
+        IDLE_TABLE_LIBRARIES,
     ],
     ids=[
         "one run",
@@ -132,6 +144,7 @@ def root(tmp_path):
         "preview",
         "an interrupt in a node",
         "Dask, SQLite and a schema",
+        "pyarrow and polars",
     ],
 )
 def test_a_fresh_interpreter_is_unchanged(root, code):

@@ -37,10 +37,12 @@ from vgd_kernel.engine.folder_modules import (
     Aliases,
     FolderModules,
     RunFinder,
+    import_module,
     path_for_child,
+    reload,
     separate_joblib,
-    shared_modules,
 )
+from vgd_kernel.engine.shared_modules import shared_modules
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import patches, posix, thread_directory
@@ -359,6 +361,8 @@ class RunFolder:
             patches.runs.apply(patches.audit_hook, _refuse_relative_paths)
         if self.modules is not None:
             patches.runs.apply(patches.import_finder, RunFinder)
+            patches.runs.apply(patches.importlib_functions, import_module, reload)
+            self.aliases.prepare()
             patches.runs.apply(patches.spawn_search_path, path_for_child)
             separate_joblib()
 

@@ -4,7 +4,7 @@ Two deployments in one process may each have a ``helpers.py``, and a new revisio
 file, so these modules cannot be in `sys.modules`. A run keeps its own, and its code gets an
 ``__import__`` that knows them. For `pickle`, `dataclasses` and `importlib.import_module`, which
 look modules up by name, `sys.modules` holds an alias that forwards to the current run's module.
-It is there only while the run's code executes, so that other code finds its own modules.
+It is there only while the run's code executes, and imports return the module behind it.
 
 Installed packages take precedence, as they do over a worker's working directory. The run's code
 also has its own `sys.path`, so that the project folders which it adds are private too.
@@ -15,19 +15,17 @@ from __future__ import annotations
 import builtins
 import importlib
 import os
-import re
 import sys
 import threading
-import time
 import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from functools import cache
 from importlib import machinery
-from importlib.util import cache_from_source, find_spec, module_from_spec, resolve_name
+from importlib.util import module_from_spec, resolve_name
 from pathlib import Path
 from types import ModuleType
 from typing import Any
 
+from vgd_kernel.engine.shared_modules import imported_from, stamp_of
 from vgd_kernel.model.runtime.folders import NO_FOLDER, current
 from vgd_kernel.system import patches, thread_directory
 
@@ -50,7 +48,13 @@ class Aliases:
         self._names: set[str] = set()
         self._depth = 0
 
+    def prepare(self) -> None:
+        """Apply the patch that keeps imports from returning the aliases."""
+        if self._names:
+            patches.runs.apply(patches.import_statement, _import_statement)
+
     def publish(self, name: str) -> None:
+        patches.runs.apply(patches.import_statement, _import_statement)
         with _aliases_lock:
             self._names.add(name)
             if self._depth:
@@ -196,8 +200,8 @@ class FolderModules:
         self._stamps: dict[Path, tuple[int, int] | None] = {}
         self.builtins = {**vars(builtins), "__import__": self._import}
         for former in folders[1:]:  # a notebook may have imported its own module of the same name
-            for name in _imported_from(former):
-                if any(_stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
+            for name in imported_from(former):
+                if any(stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
                     aliases.publish(name)
 
     def loaded(self) -> list[str]:
@@ -232,7 +236,7 @@ class FolderModules:
         suffixes = ("", *machinery.all_suffixes())
         first, last = self.search_path.first, self.search_path.last
         places = (*first, own, *last, *self._folders[1:])
-        homes = (h for h in places if any(_stamp_of(h / (name + s)) for s in suffixes))
+        homes = (h for h in places if any(stamp_of(h / (name + s)) for s in suffixes))
         specs = [(home, spec) for home in homes if (spec := _find(name, [str(home)]))]
         if not specs:
             return None
@@ -274,8 +278,7 @@ class FolderModules:
         fromlist: Sequence[str] | None = (),
         level: int = 0,
     ) -> ModuleType:
-        package = (globals or {}).get("__package__") if level else None
-        absolute = resolve_name("." * level + name, package) if level else name
+        absolute = _absolute_name(name, globals, level)
         if absolute == "sys":
             return self.search_path.sys
         if not self.has(absolute):
@@ -291,13 +294,7 @@ class FolderModules:
                 patches.make_library_paths_absolute()
             separate_joblib()
             return module
-        module = self.load(absolute)
-        if not fromlist:
-            return self.load(absolute.partition(".")[0])
-        for child in getattr(module, "__all__", ()) if "*" in fromlist else fromlist:
-            if not hasattr(module, child) and _find(child, getattr(module, "__path__", ())):
-                self.load(f"{absolute}.{child}")
-        return module
+        return _import_with(self.load, absolute, fromlist)
 
     def load(self, name: str) -> ModuleType:
         """Return a module for which `has` is true, importing it if necessary.
@@ -332,22 +329,27 @@ class FolderModules:
         module = self._modules[spec.name] = module_from_spec(spec)
         self.aliases.publish(spec.name)
         try:
-            if isinstance(spec.loader, machinery.SourceFileLoader):
-                file = Path(spec.loader.path)
-                self._stamp((file,))
-                self._on_import(file, file.stat().st_mtime)
-                vars(module)["__builtins__"] = self.builtins
-                # not from cached bytecode, which misses an edit within the same second
-                code = compile(file.read_bytes(), file, "exec", dont_inherit=True)
-                exec(code, vars(module))  # noqa: S102 - the flow's code imports it
-            elif spec.loader is not None:
-                spec.loader.exec_module(module)
+            self.run_code(module)
         except BaseException:
             del self._modules[spec.name]
             raise
         finally:
             self._loading.discard(spec.name)
         return module
+
+    def run_code(self, module: ModuleType) -> None:
+        """Execute a module's file in its namespace."""
+        loader = module.__spec__ and module.__spec__.loader
+        if isinstance(loader, machinery.SourceFileLoader):
+            file = Path(loader.path)
+            self._stamp((file,))
+            self._on_import(file, file.stat().st_mtime)
+            vars(module)["__builtins__"] = self.builtins
+            # not from cached bytecode, which misses an edit within the same second
+            code = compile(file.read_bytes(), file, "exec", dont_inherit=True)
+            exec(code, vars(module))  # noqa: S102 - the flow's code imports it
+        elif loader is not None:
+            loader.exec_module(module)
 
     def track(self, names: Iterable[str]) -> None:
         """Let `has_changed` cover modules that are imported elsewhere, and those beside them."""
@@ -359,11 +361,11 @@ class FolderModules:
 
     def _stamp(self, files: Iterable[Path]) -> None:
         for file in files:
-            self._stamps.setdefault(file, _stamp_of(file))
+            self._stamps.setdefault(file, stamp_of(file))
 
     def has_changed(self) -> bool:
         """Return whether an imported module's file has been changed, added or deleted."""
-        return any(_stamp_of(file) != stamp for file, stamp in tuple(self._stamps.items()))
+        return any(stamp_of(file) != stamp for file, stamp in tuple(self._stamps.items()))
 
     def versions(self, name: str) -> dict[Path, float]:
         """Return the known files of a top-level module, with the modification times first seen."""
@@ -380,6 +382,76 @@ class FolderModules:
         self._folders = [places.get(folder, folder) for folder in self._folders]
         self.search_path.folders = self._folders
         self._homes = {name: home and places.get(home, home) for name, home in self._homes.items()}
+
+
+def _absolute_name(name: str, globals: Mapping[str, Any] | None, level: int) -> str:
+    """Return the full name for the arguments of ``__import__``."""
+    package = (globals or {}).get("__package__") if level else None
+    return resolve_name("." * level + name, package) if package else name
+
+
+def _import_with(
+    load: Callable[[str], ModuleType], name: str, fromlist: Sequence[str] | None
+) -> ModuleType:
+    """Return what ``__import__`` does, given a function that imports one module."""
+    module = load(name)
+    if not fromlist:
+        return load(name.partition(".")[0])
+    for child in getattr(module, "__all__", ()) if "*" in fromlist else fromlist:
+        if not hasattr(module, child) and _find(child, getattr(module, "__path__", ())):
+            load(f"{name}.{child}")
+    return module
+
+
+def _import_statement(
+    original: Callable[..., ModuleType],
+    /,
+    name: str,
+    globals: Mapping[str, Any] | None = None,
+    locals: Mapping[str, Any] | None = None,
+    fromlist: Sequence[str] | None = (),
+    level: int = 0,
+) -> ModuleType:
+    absolute = _absolute_name(name, globals, level)
+    if absolute.partition(".")[0] not in _alias_users:
+        module = original(name, globals, locals, fromlist, level)
+        if type(module) is not _Alias:  # a node may have begun to work meanwhile
+            return module
+    return _import_with(_behind_alias, absolute, fromlist)
+
+
+def import_module(
+    original: Callable[..., ModuleType], /, name: str, package: str | None = None
+) -> ModuleType:
+    """Wrap `importlib.import_module`, so that it returns no alias."""
+    absolute = resolve_name(name, package) if package else name
+    if absolute.partition(".")[0] not in _alias_users:
+        module = original(name, package)
+        if type(module) is not _Alias:
+            return module
+    return _behind_alias(absolute)
+
+
+def reload(original: Callable[..., ModuleType], /, module: ModuleType) -> ModuleType:
+    """Wrap `importlib.reload`, so that it accepts a module whose name an alias has taken."""
+    name = getattr(module, "__name__", "")
+    if (modules := _modules_with(name)) and modules.get(name) is module:
+        modules.run_code(module)
+    elif _process_modules.get(name) is module and module.__spec__ and module.__spec__.loader:
+        module.__spec__.loader.exec_module(module)
+    else:
+        return original(module)
+    return module
+
+
+def _behind_alias(name: str) -> ModuleType:
+    """Import the current run's module; outside of runs, the process's own."""
+    if modules := _modules_with(name):
+        return modules.load(name)
+    module = _process_module(name, may_import=True)
+    if module is None:
+        raise ModuleNotFoundError(f"No module named {name!r}", name=name)
+    return module
 
 
 def _modules_with(name: str) -> FolderModules | None:
@@ -434,8 +506,6 @@ class _Alias(ModuleType):
                 return getattr(modules.get(name), attribute, None)
             return getattr(modules.load(name), attribute)
         own = _process_module(name, may_import=attribute == "__all__" or attribute[:2] != "__")
-        if own and f"{name}.{attribute}" in _alias_users and not hasattr(own, attribute):
-            _process_module(f"{name}.{attribute}", may_import=True)  # its import found an alias
         if own is not None:
             return getattr(own, attribute)
         return super().__getattribute__(attribute)
@@ -453,32 +523,41 @@ class _Alias(ModuleType):
 
 
 def _process_module(name: str, *, may_import: bool) -> ModuleType | None:
-    """Return the module that code outside of runs means, also by an alias of a stopped run."""
-    if type(module := sys.modules.get(name)) is _Alias:
-        if may_import and name not in _process_modules:
-            _import_for_process(name)
-        return _process_modules.get(name)
-    if module is None and may_import and find_spec(name.partition(".")[0]):
-        return importlib.import_module(name)
-    return module
+    """Return the module that code outside of runs means, whether or not an alias hides it."""
+    with _aliases_lock:
+        module = _table_of(name).get(name)
+    return _import_for_process(name) if module is None and may_import else module
 
 
-def _import_for_process(name: str) -> None:
-    """Import from `sys.path` a module whose name an alias has taken."""
+def _table_of(name: str) -> dict[str, ModuleType]:
+    """Return the dictionary that holds the process's own module of a name."""
+    return _process_modules if type(sys.modules.get(name)) is _Alias else sys.modules
+
+
+def _import_for_process(name: str) -> ModuleType | None:
+    """Import a module from `sys.path` without the import system, which would find aliases."""
     parent, _, child = name.rpartition(".")
     package = _process_module(parent, may_import=True) if parent else None
+    if module := _process_module(name, may_import=False):  # its package has imported it
+        return module
     search = getattr(package, "__path__", []) if parent else None
-    spec = machinery.PathFinder.find_spec(name, search)
-    if spec is not None:
-        module = _process_modules[name] = module_from_spec(spec)
-        try:
-            if spec.loader is not None:
-                spec.loader.exec_module(module)
-        except BaseException:
-            _process_modules.pop(name, None)
-            raise
-        if package is not None:
-            setattr(package, child, module)
+    finders = (each for each in sys.meta_path if each is not RunFinder)
+    spec = next(filter(None, (finder.find_spec(name, search) for finder in finders)), None)
+    if spec is None:
+        return None
+    module = module_from_spec(spec)
+    with _aliases_lock:
+        _table_of(name)[name] = module
+    try:
+        if spec.loader is not None:
+            spec.loader.exec_module(module)
+    except BaseException:
+        with _aliases_lock:
+            _table_of(name).pop(name, None)
+        raise
+    if package is not None:
+        setattr(package, child, module)
+    return module
 
 
 class RunFinder:
@@ -511,125 +590,3 @@ def _find(name: str, folders: Iterable[str]) -> machinery.ModuleSpec | None:
     """Look for a module without the import system's cache of directory listings."""
     specs = (machinery.FileFinder(folder, *_LOADERS).find_spec(name) for folder in folders)
     return next(filter(None, specs), None)
-
-
-def _stamp_of(file: Path) -> tuple[int, int] | None:
-    try:
-        status = file.stat()
-    except OSError:
-        return None
-    return status.st_mtime_ns, status.st_size
-
-
-def _imported_from(folder: Path) -> dict[str, Path]:
-    """Return the files of the modules in `sys.modules` that were found in a folder."""
-    files = {}
-    for name, module in tuple(sys.modules.items()):
-        file = vars(module).get("__file__") if type(module) is ModuleType else None
-        top = name.partition(".")[0]
-        own = (f"{folder}{os.sep}{top}.py", f"{folder}{os.sep}{top}{os.sep}")
-        if isinstance(file, str) and file.startswith(own) and top not in ("vgd_kernel", "__main__"):
-            files[name] = Path(file)
-    return files
-
-
-class SharedModules:
-    """Keeps the modules of a folder on `sys.path` current; runs share them with the process."""
-
-    def __init__(self, folder: Path) -> None:
-        self._folder = folder
-        self._seen: dict[str, tuple[object, float]] = {}  # the spec, and when it was current
-        self._count = 0
-
-    def note_imports(self) -> None:
-        """Remember the modules that a node has just imported."""
-        if len(sys.modules) != self._count:
-            self._count = len(sys.modules)
-            for name, file in _imported_from(self._folder).items():
-                if name not in self._seen and not _is_newer_than_bytecode(file):
-                    self._seen[name] = _spec_of(name), time.time()
-
-    def refresh(self, warn: Callable[[str], None]) -> None:
-        """Have the modules that changed since their import, and their importers, loaded again."""
-        files = _imported_from(self._folder)
-        edited = [file for name, file in files.items() if self._is_edited(name, file, warn)]
-        # bytecode misses an edit within the same second, also in a node's process
-        for file in {*edited, *filter(_is_newer_than_bytecode, self._folder.glob("*.py"))}:
-            for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
-                cached.unlink(missing_ok=True)
-        importlib.invalidate_caches()
-        is_current = not edited or _autoreload([name for name in files if files[name] in edited])
-        stale = [] if is_current else _with_importers(files, edited)
-        replaced_modules.update(stale)
-        for name in stale:
-            sys.modules.pop(name, None)
-        self._seen, self._count = {}, 0
-        self.note_imports()
-
-    def _is_edited(self, name: str, file: Path, warn: Callable[[str], None]) -> bool:
-        spec, current_s = self._seen.get(name, (None, 0.0))
-        modified_s = _modified_s(file)
-        if current_s and (spec is _spec_of(name) or modified_s <= current_s):
-            return modified_s > current_s
-        if file.suffix != ".py":
-            return False
-        import psutil  # type: ignore[import-untyped]  # it has no types
-
-        # The user has imported it at an unknown time, but an import updates the bytecode.
-        if modified_s <= max(_compiled_s(file), psutil.Process().create_time()):
-            return False
-        if _is_newer_than_bytecode(file):
-            return True
-        warn(
-            f"{file} was saved after Python started. If you had imported it before that, the flow "
-            f"uses the old code; call importlib.reload({name})."
-        )
-        return False
-
-
-shared_modules = cache(SharedModules)
-
-replaced_modules: set[str] = set()
-"""The shared modules that were loaded again; a notebook may still have their old functions."""
-
-
-def _compiled_s(file: Path) -> float:
-    return _modified_s(Path(cache_from_source(str(file))))
-
-
-def _is_newer_than_bytecode(file: Path) -> bool:
-    return not sys.dont_write_bytecode and 0 < _compiled_s(file) < _modified_s(file)
-
-
-def _autoreload(names: Iterable[str]) -> bool:
-    """Let ``%autoreload`` update modules if it tracks them; it loses those that are replaced."""
-    try:
-        magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
-        is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
-    except (KeyError, AttributeError):
-        return False
-    if is_tracked:
-        magics.autoreload("")
-    return is_tracked
-
-
-def _spec_of(name: str) -> object:
-    """Return a module's spec, which a reload replaces."""
-    return getattr(sys.modules.get(name), "__spec__", None)
-
-
-def _modified_s(file: Path) -> float:
-    return (_stamp_of(file) or (0,))[0] / 1e9
-
-
-def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:
-    """Return the edited modules, the rest of their packages, and all that may import those."""
-    words: dict[str, set[str]] = {}
-    for name, file in files.items():
-        text = file.read_text("utf-8", "replace") if file.is_file() else ""
-        words.setdefault(name.partition(".")[0], set()).update(re.findall(r"\w+", text))
-    stale = {name.partition(".")[0] for name, file in files.items() if file in edited}
-    stale |= {"import_module", "__import__"}
-    while importers := {top for top in words.keys() - stale if words[top] & stale}:
-        stale |= importers
-    return [name for name in files if name.partition(".")[0] in stale]

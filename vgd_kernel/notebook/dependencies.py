@@ -29,7 +29,7 @@ from functools import partial
 from types import FunctionType, ModuleType
 from typing import Any
 
-from vgd_kernel.engine.folder_modules import replaced_modules
+from vgd_kernel.engine.shared_modules import replaced_modules
 from vgd_kernel.model.errors import FunctionCodeError, Problem
 from vgd_kernel.model.python.cell_names import changes, names_of, queried_by
 from vgd_kernel.model.python.syntax import parse_python

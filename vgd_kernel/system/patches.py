@@ -88,6 +88,8 @@ process = Scope(users=1)
 
 _connections = Scope()
 
+_path_wrappers = ExitStack()
+
 
 @contextmanager
 def _replaced(owner: object, name: str, replacement: object) -> Iterator[None]:
@@ -128,23 +130,46 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
 def make_library_paths_absolute() -> None:
     """Let pyarrow and polars, if loaded, resolve a relative path in the thread that passes it.
 
-    Condition: `_directories_may_differ`. Reason: they open files in their own threads, which keep
-    the directory that they started in, also after the last run. So the wrappers stay, and pass
-    paths on unchanged while the condition does not hold.
+    Condition: a thread gets its own working directory. Reason: they open files in their own
+    threads, which keep the directory that they started in.
     """
+    _earlier_threads()
+    runs.apply(_path_wrapper_removal)
     normalize = getattr(sys.modules.get("polars._utils.various"), _POLARS_RESOLVER, None)
     is_loaded = hasattr(sys.modules.get("polars"), "SQLContext")
     if is_loaded and normalize is not None and not isinstance(normalize, partial):
         anchoring = partial(_absolute_in_polars, normalize)
         for name, module in tuple(sys.modules.items()):
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
-                setattr(module, _POLARS_RESOLVER, anchoring)
+                _path_wrappers.enter_context(_replaced(module, _POLARS_RESOLVER, anchoring))
         _anchor_argument("SQLContext", "execute", "query", _anchored_sql)
         _anchor_argument("PartitionBy", "__init__", "base_path", lambda path: _anchored(str(path)))
     for name, function in _ARROW_RESOLVERS:
         resolve = getattr(arrow := sys.modules.get(name), function, None)
         if resolve is not None and not isinstance(resolve, partial):
-            setattr(arrow, function, partial(_absolute_in_arrow, resolve))
+            anchoring = partial(_absolute_in_arrow, resolve)
+            _path_wrappers.enter_context(_replaced(arrow, function, anchoring))
+
+
+@contextmanager
+def _path_wrapper_removal() -> Iterator[None]:
+    """Remove the wrappers, unless a library has a thread that may have started in a flow's folder.
+
+    Such a thread cannot be ended, and would not follow the user's `os.chdir`.
+    """
+    yield
+    if _library_threads() <= _earlier_threads():
+        _path_wrappers.close()
+
+
+def _library_threads() -> set[Path]:
+    """Return the ``/proc`` folders of the threads that Python did not start."""
+    python_threads = {str(thread.native_id) for thread in threading.enumerate()}
+    return {each for each in Path("/proc/self/task").glob("*") if each.name not in python_threads}
+
+
+_earlier_threads = cache(_library_threads)
+"""The library threads that existed before any thread had its own working directory."""
 
 
 def _anchor_argument(owner: str, method: str, name: str, anchor: Callable[[Any], str]) -> None:
@@ -158,7 +183,7 @@ def _anchor_argument(owner: str, method: str, name: str, anchor: Callable[[Any],
         first, *rest = arguments or (named.pop(name),)
         return original(self, anchor(first), *rest, **named)
 
-    setattr(kind, method, call)
+    _path_wrappers.enter_context(_replaced(kind, method, call))
 
 
 def _anchored_sql(query: str) -> str:
@@ -173,12 +198,10 @@ def _directories_may_differ() -> bool:
     """Return whether a run is active, or a library's thread is in another working directory."""
     if runs.users:
         return True
-    python_threads = {str(thread.native_id) for thread in threading.enumerate()}
-    with suppress(OSError):
-        for thread in Path("/proc/self/task").iterdir():
-            with suppress(OSError):  # it has ended
-                if thread.name not in python_threads and not (thread / "cwd").samefile(os.curdir):
-                    return True
+    for thread in _library_threads():
+        with suppress(OSError):  # it has ended
+            if not (thread / "cwd").samefile(os.curdir):
+                return True
     return False
 
 
@@ -251,6 +274,39 @@ def import_finder(finder: Any) -> Iterator[None]:
     yield
     # a new list, or a thread that is iterating over the old one would skip a finder
     sys.meta_path = [other for other in sys.meta_path if other is not finder]
+
+
+def _wrapped(owner: object, name: str, call: Callable[..., Any]) -> AbstractContextManager[None]:
+    """Replace a function by one that gets the original as its first argument."""
+    original = getattr(owner, name)
+
+    @wraps(original)  # unlike a partial, it is pickled by its name
+    def wrapper(*arguments: Any, **named: Any) -> Any:
+        return call(original, *arguments, **named)
+
+    return _replaced(owner, name, wrapper)
+
+
+@contextmanager
+def importlib_functions(
+    import_module: Callable[..., ModuleType], reload: Callable[..., ModuleType]
+) -> Iterator[None]:
+    """Wrap `importlib.import_module` and `importlib.reload`.
+
+    Condition: as for `import_finder`. Reason: they take modules from `sys.modules`, which has only
+    an alias for a module of a run.
+    """
+    with _wrapped(importlib, "import_module", import_module), _wrapped(importlib, "reload", reload):
+        yield
+
+
+def import_statement(import_name: Callable[..., ModuleType]) -> AbstractContextManager[None]:
+    """Wrap `builtins.__import__`.
+
+    Condition: a run has imported a module of its own. Reason: other code that imports the same
+    name while a node works would keep the alias in `sys.modules` instead of its own module.
+    """
+    return _wrapped(builtins, "__import__", import_name)
 
 
 def spawn_search_path(

@@ -1,0 +1,137 @@
+"""Reimports the edited modules of a flow's folder that is on `sys.path`, as in a notebook.
+
+Runs in such a folder share its modules with the user's code. Other runs have `folder_modules`.
+"""
+
+import importlib
+import os
+import re
+import sys
+import time
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cache
+from importlib.util import cache_from_source
+from pathlib import Path
+from types import ModuleType
+
+
+def stamp_of(file: Path) -> tuple[int, int] | None:
+    try:
+        status = file.stat()
+    except OSError:
+        return None
+    return status.st_mtime_ns, status.st_size
+
+
+def imported_from(folder: Path) -> dict[str, Path]:
+    """Return the files of the modules in `sys.modules` that were found in a folder."""
+    files = {}
+    for name, module in tuple(sys.modules.items()):
+        file = vars(module).get("__file__") if type(module) is ModuleType else None
+        top = name.partition(".")[0]
+        own = (f"{folder}{os.sep}{top}.py", f"{folder}{os.sep}{top}{os.sep}")
+        if isinstance(file, str) and file.startswith(own) and top not in ("vgd_kernel", "__main__"):
+            files[name] = Path(file)
+    return files
+
+
+class SharedModules:
+    """Keeps the modules of a folder on `sys.path` current; runs share them with the process."""
+
+    def __init__(self, folder: Path) -> None:
+        self._folder = folder
+        self._seen: dict[str, tuple[object, float]] = {}  # the spec, and when it was current
+        self._count = 0
+
+    def note_imports(self) -> None:
+        """Remember the modules that a node has just imported."""
+        if len(sys.modules) != self._count:
+            self._count = len(sys.modules)
+            for name, file in imported_from(self._folder).items():
+                if name not in self._seen and not _is_newer_than_bytecode(file):
+                    self._seen[name] = _spec_of(name), time.time()
+
+    def refresh(self, warn: Callable[[str], None]) -> None:
+        """Have the modules that changed since their import, and their importers, loaded again."""
+        files = imported_from(self._folder)
+        edited = [file for name, file in files.items() if self._is_edited(name, file, warn)]
+        # bytecode misses an edit within the same second, also in a node's process
+        for file in {*edited, *filter(_is_newer_than_bytecode, self._folder.glob("*.py"))}:
+            for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
+                cached.unlink(missing_ok=True)
+        importlib.invalidate_caches()
+        is_current = not edited or _autoreload([name for name in files if files[name] in edited])
+        stale = [] if is_current else _with_importers(files, edited)
+        replaced_modules.update(stale)
+        for name in stale:
+            sys.modules.pop(name, None)
+        self._seen, self._count = {}, 0
+        self.note_imports()
+
+    def _is_edited(self, name: str, file: Path, warn: Callable[[str], None]) -> bool:
+        spec, current_s = self._seen.get(name, (None, 0.0))
+        modified_s = _modified_s(file)
+        if current_s and (spec is _spec_of(name) or modified_s <= current_s):
+            return modified_s > current_s
+        if file.suffix != ".py":
+            return False
+        import psutil  # type: ignore[import-untyped]  # it has no types
+
+        # The user has imported it at an unknown time, but an import updates the bytecode.
+        if modified_s <= max(_compiled_s(file), psutil.Process().create_time()):
+            return False
+        if _is_newer_than_bytecode(file):
+            return True
+        warn(
+            f"{file} was saved after Python started. If you had imported it before that, the flow "
+            f"uses the old code; call importlib.reload({name})."
+        )
+        return False
+
+
+shared_modules = cache(SharedModules)
+
+replaced_modules: set[str] = set()
+"""The shared modules that were loaded again; a notebook may still have their old functions."""
+
+
+def _compiled_s(file: Path) -> float:
+    return _modified_s(Path(cache_from_source(str(file))))
+
+
+def _is_newer_than_bytecode(file: Path) -> bool:
+    return not sys.dont_write_bytecode and 0 < _compiled_s(file) < _modified_s(file)
+
+
+def _autoreload(names: Iterable[str]) -> bool:
+    """Let ``%autoreload`` update modules if it tracks them; it loses those that are replaced."""
+    try:
+        magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
+        is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
+    except (KeyError, AttributeError):
+        return False
+    if is_tracked:
+        magics.autoreload("")
+    return is_tracked
+
+
+def _spec_of(name: str) -> object:
+    """Return a module's spec, which a reload replaces."""
+    return getattr(sys.modules.get(name), "__spec__", None)
+
+
+def _modified_s(file: Path) -> float:
+    return (stamp_of(file) or (0,))[0] / 1e9
+
+
+def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:
+    """Return the edited modules, the rest of their packages, and all that may import those."""
+    words: dict[str, set[str]] = {}
+    for name, file in files.items():
+        text = file.read_text("utf-8", "replace") if file.is_file() else ""
+        words.setdefault(name.partition(".")[0], set()).update(re.findall(r"\w+", text))
+    stale = {name.partition(".")[0] for name, file in files.items() if file in edited}
+    stale |= {"import_module", "__import__"}
+    while importers := {top for top in words.keys() - stale if words[top] & stale}:
+        stale |= importers
+    return [name for name in files if name.partition(".")[0] in stale]
