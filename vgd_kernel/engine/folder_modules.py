@@ -339,7 +339,7 @@ class FolderModules:
 
     def run_code(self, module: ModuleType) -> None:
         """Execute a module's file in its namespace."""
-        loader = module.__spec__ and module.__spec__.loader
+        loader = module.__loader__
         if isinstance(loader, machinery.SourceFileLoader):
             file = Path(loader.path)
             self._stamp((file,))
