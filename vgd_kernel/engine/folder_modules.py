@@ -339,7 +339,7 @@ class FolderModules:
 
     def run_code(self, module: ModuleType) -> None:
         """Execute a module's file in its namespace."""
-        loader = module.__loader__
+        loader = module.__spec__.loader if module.__spec__ else None
         if isinstance(loader, machinery.SourceFileLoader):
             file = Path(loader.path)
             self._stamp((file,))
