@@ -3,13 +3,19 @@ import jsonata from 'jsonata';
 
 const host = globalThis.__host;
 const MAX_CACHED = 1000;
-const NUMBER = '\ue000number'; // tags NaN, Infinity and undefined, which JSON lacks
+const NUMBER = '\ue000number'; // tags NaN, Infinity, -0, undefined and holes, which JSON lacks
 const INPUT = '\ue000input'; // tags the path of an input's object, so that Python returns the original
 
-const revived = (_, value) => (value?.[NUMBER] ? Number(value[NUMBER]) : value);
+function revived(_, value) {
+  if (typeof value !== 'object' || !value) return value;
+  if (value[NUMBER] === 'hole') return undefined; // which deletes the item
+  for (const key of Object.keys(value)) if (value[key]?.[NUMBER] === '') value[key] = undefined;
+  return value[NUMBER] ? Number(value[NUMBER]) : value;
+}
 const parse = text => JSON.parse(text, text.includes('\\ue000number') ? revived : undefined);
 function plain(_, value) {
   if (typeof value === 'number' && !Number.isFinite(value)) return { [NUMBER]: `${value}` };
+  if (Object.is(value, -0)) return { [NUMBER]: '-0' };
   const isFunction =
     typeof value === 'function' || value?._jsonata_lambda || value?._jsonata_function;
   return isFunction ? null : value;

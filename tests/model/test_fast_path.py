@@ -10,6 +10,14 @@ LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
 
 
+def setting(expression):
+    return {"type": "change", "rules": [{"p": "a", "to": expression, "tot": "jsonata"}]}
+
+
+def routing(expression):
+    return {"type": "switch", "rules": [{"t": "jsonata_exp", "v": expression, "vt": "jsonata"}]}
+
+
 def tab(*nodes, z="t"):
     entries = [{"type": "function", "func": n} if isinstance(n, str) else n for n in nodes]
     return [{"id": f"{z}{number}", "z": z, **entry} for number, entry in enumerate(entries)]
@@ -31,6 +39,11 @@ def tab(*nodes, z="t"):
         ["switch (msg.a) { case 'x': return [msg, null]; default: break }"],
         ["msg.payload = msg.req.query.id; return msg", NESTED, {"type": "json"}],
         ["node.send({payload: 1}, false); msg.at = new Date(); return msg", {"type": "delay"}],
+        ["return msg", setting("msg.t * 1.8 + 32 & ' °F'"), routing("a.b > 1 and topic = 'c'")],
+        [
+            "return msg",
+            {"type": "switch", "property": "a % 2", "propertyType": "jsonata", "rules": []},
+        ],
         ["await new Promise(done => setTimeout(done, 5)); return msg"],
         ["node.send({payload: {all: [1]}}, false)"],
         ["node.send({payload: {all: [1]}}, false)", "context.get('seen').n++"],
@@ -86,7 +99,10 @@ def test_code_that_cannot_tell_a_copy_from_the_original_stays(nodes):
         ["msg.a = msg.b = Buffer.alloc(1); return msg", "msg.a[0] = 1"],
         ["msg.payload = new Date(); return msg", {"type": "template"}],
         ["return msg", {"type": "xml"}],
-        ["return msg", {"type": "change", "rules": [{"p": "a", "to": "b", "tot": "jsonata"}]}],
+        ["return msg", setting("b")],
+        ["return msg", setting("b ? c : 1")],
+        ["return msg", routing("$length(b) > 1")],
+        ["msg.b = new Date(); return msg", setting("b & ''")],
         ["return flow.get('s')"],
         ["const s = flow.get('s') || {}; flow.set('s', s); return [s, null]"],
         ["return {payload: flow.get('s')}", {"type": "yaml", "property": "payload.v"}],
@@ -174,6 +190,6 @@ def test_branches_share_the_body_of_a_request(first, expected):
     assert list(differences(entry | {"z": "tab"} for entry in entries)) == expected
 
 
-@pytest.mark.parametrize("name", flow_files.names("fanout"))
+@pytest.mark.parametrize("name", sorted({*flow_files.names("")} - {"lat3"}))  # it has a module
 def test_the_ordinary_flows_of_the_benchmarks_stay(name):
     assert differences(flow_files.read(name)) == {}

@@ -1,12 +1,14 @@
 """What an expression names is the value itself, not a copy, as with jsonata.js."""
 
 import doctest
+import math
+import random
 
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js import jsonata_selectors
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.model.js.jsonata import _compiled_by_reference, compile_jsonata
 from vgd_kernel.model.message import UNDEFINED
 
 VALUE = {"deep": [1]}
@@ -94,3 +96,65 @@ def test_an_equal_new_object_is_not_the_original(expression):
 )
 def test_key_order_emoji_and_undefined_items_are_those_of_javascript(expression, expected):
     assert compile_jsonata(expression)({"payload": {"b": 1, "7": 2}}) == expected
+
+
+OPERANDS = ["a", "b", "-a", "a.x", "(a - 1)", "2.5", "0", "'a'", "true", "null", "missing"]
+OPERATORS = [
+    "+",
+    "-",
+    "*",
+    "/",
+    "%",
+    "&",
+    "=",
+    "!=",
+    "<",
+    "<=",
+    ">",
+    ">=",
+    "and",
+    "or",
+    "? 1 : 2 *",
+]
+VALUES = [
+    0, 1, -7, 1 / 3, 0.1 + 0.2, 2**53 + 4, 1e21, 1e-7, 1e308, math.nan, math.inf, None, True, False,
+    "", "a", "7", "😀", "\uffff", "\ud83d", [], [1], {}, {"x": 2}, [{"x": 2}],
+]  # fmt: skip
+
+
+def outcome(evaluate, msg):
+    try:
+        result = evaluate(msg)
+    except ExpressionError as error:
+        return str(error)
+    return repr(float(result) + 0.0 if type(result) in (int, float) else result)
+
+
+@pytest.mark.parametrize("seed", range(4))
+def test_a_formula_gives_the_result_or_the_error_of_jsonata_js(seed):
+    rng = random.Random(seed)
+    for _ in range(60):
+        text = rng.choice(OPERANDS)
+        for _ in range(rng.randint(1, 3)):
+            text += f" {rng.choice(OPERATORS)} {rng.choice(OPERANDS)}"
+        formula, reference = compile_jsonata(text), _compiled_by_reference(text, None, None)
+        for _ in range(10):
+            msg = {"a": rng.choice(VALUES), "b": rng.choice(VALUES)}
+            assert outcome(formula, msg) == outcome(reference, msg), (text, msg)
+
+
+@pytest.mark.parametrize(
+    ("expression", "expected"),
+    [
+        ("n + 1", "3"),
+        ("msg.n / 3 & ' ' & msg.room.name", "'0.666666666666667 Küche'"),
+        ("n > 1 and room.name != 'hall' ? 'on' : 'off'", "'on'"),
+        ("room.missing * 2", "UNDEFINED"),
+        ("0 * -n", "-0.0"),
+        ("raw = copy", "True"),
+    ],
+)
+def test_a_formula_of_ordinary_values_needs_no_library(expression, expected):
+    evaluate = jsonata_selectors.Formula(expression).evaluator(pytest.fail)
+    msg = {"n": 2, "room": {"name": "Küche"}, "raw": b"a", "copy": bytearray(b"a")}
+    assert repr(evaluate(msg)) == expected

@@ -17,10 +17,11 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.js.jsonata_selectors import Formula
 from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Objects, UnprovenError
 
 
@@ -65,6 +66,7 @@ _ONLY_WIRED = _INTERPRETERS | {"delay", "exec", "file in", "http request", "junc
 """The core nodes that get values only through their wires, unless they name a context."""
 
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
+_EXPRESSION_FIELDS = {"propertyType": "property", "t": "v", "tot": "to", "v2t": "v2", "vt": "v"}
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
 _NAMES_CONTEXT = re.compile(
     r"^(?:env|flow|global)$|\$(?:flow|global)Context|\{[\s{&#^]*(?:flow|global)"
@@ -146,12 +148,28 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
 
 
 def _is_exact(entry: Entry) -> bool:
-    kind, texts = entry["type"], list(texts_in(entry))
+    kind = entry["type"]
+    if kind in ("change", "switch") and isinstance(rules := entry.get("rules"), list):
+        entry = {**_without_formulas(entry), "rules": [*map(_without_formulas, rules)]}
+    texts = list(texts_in(entry))
     is_expression = any(text in _EXPRESSIONS for _, text in texts)
     sets_index = kind == "change" and any(
         field == "p" and re.search(r"\[[^'\"]|\.\d", text) for field, text in texts
     )
     return kind == "inject" or (kind in _EXACT and not is_expression and not sets_index)
+
+
+def _without_formulas(fields: Any) -> Any:
+    """Return a node or rule without the types of the JSONata expressions that are exact."""
+    if not isinstance(fields, Mapping):
+        return fields
+    return {
+        name: value
+        for name, value in fields.items()
+        if name not in _EXPRESSION_FIELDS
+        or value not in ("jsonata", "jsonata_exp")
+        or not Formula.parse(str(fields.get(_EXPRESSION_FIELDS[name], "")))
+    }
 
 
 def _request_readers(entries: Collection[Entry], tabs: _Groups) -> set[str]:

@@ -24,7 +24,7 @@ from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_errors import jsonata_error, locate_error
-from vgd_kernel.model.js.jsonata_reference import ReferenceExpression
+from vgd_kernel.model.js.jsonata_reference import HOLE, ReferenceExpression
 from vgd_kernel.model.js.jsonata_rewriting import (
     Token,
     register_functions,
@@ -36,7 +36,8 @@ from vgd_kernel.model.js.jsonata_rewriting import (
     with_patterns,
     wrong_range,
 )
-from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, compile_selector
+from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, Formula, compile_selector
+from vgd_kernel.model.js.kinds import ArrayValue
 from vgd_kernel.model.js.libraries import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -132,6 +133,8 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
         scope: Any = value[1]
         context, key = ctx.context(scope), value[3]
         return lambda msg, bindings=None: context.get(key)
+    if formula := Formula.parse(text):
+        return formula.evaluator(partial(_compiled_by_reference, ctx=ctx, moments=None))
     if ctx is None or "$moment" not in text:
         library = partial(_compiled_exactly, ctx=ctx, moments=None)
         return compile_selector(text, library) or library(text)
@@ -210,7 +213,7 @@ def _compiled_by_reference(text: str, ctx: Context | None, moments: Moments | No
     legacy, warn = bool(LEGACY.search(text)), _table_warning(text, ctx)
 
     def evaluate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
-        stashes[:] = [stash := Stash()]
+        stashes[:] = [stash := Stash(keeps_undefined=True)]
         if moments is not None:
             moments.stash = stash
         try:
@@ -401,7 +404,8 @@ class Stash:
     and the value can be found again in a string that was built from it.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *, keeps_undefined: bool = False) -> None:
+        self._keeps_undefined = keeps_undefined
         self.values: list[Any] = []
         self.table_keys: list[str] = []
         self._around: set[int] = set()
@@ -424,6 +428,8 @@ class Stash:
             return float(value)  # JavaScript has only floats
         if value is None or isinstance(value, (str, bool, int, float)):
             return value
+        if value is UNDEFINED and self._keeps_undefined:
+            return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
             if isinstance(value, Decimal) and _fits_float(value):
                 return float(value)  # as jsonatapy reads it
@@ -436,7 +442,14 @@ class Stash:
         self._around.add(id(value))
         copied: Any
         if isinstance(value, Mapping):
-            copied = {str(k): self._hidden(v, k) for k, v in value.items() if v is not UNDEFINED}
+            copied = {
+                str(name): self._hidden(item, name)
+                for name, item in value.items()
+                if item is not UNDEFINED or self._keeps_undefined
+            }
+        elif isinstance(value, ArrayValue) and self._keeps_undefined:
+            own = value.properties()
+            copied = [self._hidden(own.get(str(index), HOLE)) for index in range(len(value))]
         else:
             copied = [self._hidden(item) for item in value]
         self._around.discard(id(value))

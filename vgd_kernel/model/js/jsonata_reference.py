@@ -19,6 +19,8 @@ from vgd_kernel.model.services import JavaScript, JavaScriptFactory
 Convert = Callable[[Any], Any]
 
 _NUMBER = "\ue000number"
+HOLE = {_NUMBER: "hole"}
+"""Stands for a missing item of a sparse array in an input."""
 _INPUT = "\ue000input"
 _STRING_OR_NONFINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
 
@@ -40,8 +42,14 @@ def _isolate() -> JavaScript:
     return isolate
 
 
-def _encode(value: Any) -> bytes:
-    text = json.dumps(value)
+def _tagged(value: Any) -> dict[str, str]:
+    if value is not UNDEFINED:
+        raise TypeError(f"Object of type {type(value).__name__} is not JSON serializable")
+    return {_NUMBER: ""}
+
+
+def _encode(value: Any, default: Convert | None = _tagged) -> bytes:
+    text = json.dumps(value, default=default)
     if "NaN" in text or "Infinity" in text:
         text = _STRING_OR_NONFINITE.sub(
             lambda match: json.dumps({_NUMBER: match[1]}) if match[1] else match[0], text
@@ -107,7 +115,7 @@ class ReferenceExpression:
         """
         inputs = [data, bindings or {}]
         try:
-            request = _encode([self._definition, *inputs])
+            request = _encode([self._definition, *inputs], default=None)
         except (TypeError, ValueError, RecursionError):
             request = _encode([self._definition, *(inputs := hide(inputs))])
         return self._enter(request, inputs, original)

@@ -1,19 +1,25 @@
-"""Evaluates JSONata expressions that only select values from a message, without copying them.
+"""Evaluates JSONata expressions that only select values from a message, or calculate with them.
 
 jsonata.js returns the message's own objects, but the library returns copies. So paths, filters,
-lists and objects of paths, and conditionals between paths are evaluated here.
+lists and objects of paths, and conditionals between paths are evaluated here. So are formulas
+(`Formula`), which must be exact even for the values of a JavaScript function.
 """
 
 from __future__ import annotations
 
+import math
+import operator
 import re
 from collections.abc import Callable
 from contextlib import suppress
+from decimal import ROUND_HALF_UP, Context
+from functools import cache
 from itertools import compress
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_rewriting import tokens
+from vgd_kernel.model.js.values import number_text, to_text, whole
 from vgd_kernel.model.message import UNDEFINED, Message, clone_value
 
 Evaluate = Callable[..., Any]
@@ -172,3 +178,192 @@ def _branches(text: str) -> list[str]:
             if choices == 0:
                 return [text[:question], text[question + 1 : start], text[start + 1 :]]
     return [text] if question < 0 else [text[:question], text[question + 1 :]]
+
+
+class _UnusualError(Exception):
+    """Only jsonata.js knows the result for this expression or value."""
+
+
+Term = Callable[[Message], Any]
+"""Returns a finite float, a string without half emoji, bytes, a boolean, None or ``UNDEFINED``."""
+
+_FORMULA_TOKEN = re.compile(
+    r"""[A-Za-z_]\w*+(?:\.[A-Za-z_]\w*+)*+(?!["'])|(?:0|[1-9]\d{0,20})(?:\.\d+)?"""
+    r"""|"[^"\\]*"|'[^'\\]*'|[!<>]=|[^ \t\r\n]""",
+    re.ASCII,
+)
+_MAX_TOKENS = 200
+_HALF_EMOJI = re.compile("[\ud800-\udfff]")
+_LITERALS = {"true": True, "false": False, "null": None}
+_DIGITS = Context(prec=15, rounding=ROUND_HALF_UP)
+_ARITHMETIC: dict[str, Callable[[float, float], float]] = {
+    "+": operator.add, "-": operator.sub, "*": operator.mul, "/": operator.truediv, "%": math.fmod,
+}  # fmt: skip
+_ORDER = {"<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge}
+_POWERS = {"?": 20, "or": 25, "and": 30, "&": 50, "+": 50, "-": 50, "*": 60, "/": 60, "%": 60}
+_POWERS |= dict.fromkeys(["=", "!=", *_ORDER], 40)
+_NEGATION_POWER = 70
+
+
+class Formula:
+    """An expression of paths, constants and operators, whose result is never an object.
+
+    It follows the rules of jsonata.js for finite numbers, strings, buffers, booleans, null and
+    missing values. Other operands, and all errors, are left to jsonata.js itself.
+
+    >>> [bool(Formula.parse(text)) for text in ("a.b * 2 > 1", "a ? 1 : 'b'", "a ? b : 1", "$f(a)")]
+    [True, True, False, False]
+    """
+
+    def __init__(self, text: str) -> None:
+        self._text, self._is_legacy = text, LEGACY.search(text) is not None
+        self._tokens = ["", *reversed(_FORMULA_TOKEN.findall(text))]
+        self._roots: dict[Term, str] = {}
+        if len(self._tokens) > _MAX_TOKENS or _HALF_EMOJI.search(text):
+            raise _UnusualError
+        self._term = self._scalar(0)
+        self._expect("")
+
+    @classmethod
+    def parse(cls, text: str) -> Formula | None:
+        """Return the formula, or None for any other expression."""
+        try:
+            return cls(text)
+        except _UnusualError:
+            return None
+
+    def evaluator(self, compile_reference: Compile) -> Evaluate:
+        """Return an evaluator, which compiles the text with jsonata.js once it needs that."""
+        term, roots, reference = self._term, set(self._roots.values()), cache(compile_reference)
+
+        def calculate(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
+            try:
+                result = term(msg)
+            except (_UnusualError, ArithmeticError, ValueError):
+                pass
+            else:
+                is_number = type(result) is float and (result or math.copysign(1, result) > 0)
+                return whole(result) if is_number else result
+            return reference(self._text)({key: msg[key] for key in roots if key in msg})
+
+        return calculate
+
+    def _expect(self, word: str) -> None:
+        if self._tokens.pop() != word:
+            raise _UnusualError
+
+    def _scalar(self, power: int) -> Term:
+        if (term := self._expression(power)) in self._roots:
+            raise _UnusualError
+        return term
+
+    def _expression(self, power: int) -> Term:
+        left = self._operand()
+        while _POWERS.get(self._tokens[-1], 0) > power:
+            if (sign := self._tokens.pop()) == "?":
+                left = self._conditional(left)
+            else:
+                left = _operation(sign, left, self._expression(_POWERS[sign]))
+        return left
+
+    def _conditional(self, condition: Term) -> Term:
+        then = self._scalar(0)
+        self._expect(":")
+        otherwise = self._scalar(0)
+        return lambda msg: then(msg) if condition(msg) else otherwise(msg)
+
+    def _operand(self) -> Term:
+        word = self._tokens.pop()
+        if word == "(":
+            inner = self._expression(0)
+            self._expect(")")
+            return inner
+        if word == "-":
+            return _operation("*", lambda msg: -1.0, self._expression(_NEGATION_POWER))
+        constant: Any
+        if word in _LITERALS:
+            constant = _LITERALS[word]
+        elif word.isascii() and word[:1].isdigit():
+            constant = float(word)
+        elif len(word) > 1 and word[0] in "'\"":
+            constant = word[1:-1]
+        else:
+            return self._path(word)
+        return lambda msg: constant
+
+    def _path(self, word: str) -> Term:
+        keys = word.removeprefix("msg.").split(".")
+        is_path = word.isascii() and _PATH.match(word) and _KEYWORDS.isdisjoint(keys)
+        if not is_path or self._is_legacy != word.startswith("msg."):
+            raise _UnusualError
+
+        def read(msg: Message) -> Any:
+            value: Any = msg
+            for key in keys:
+                if type(value) is dict:
+                    value = value.get(key, UNDEFINED)
+                else:
+                    _plain(value)  # a scalar has no properties
+                    return UNDEFINED
+            return _plain(value)
+
+        self._roots[read] = keys[0]
+        return read
+
+
+def _plain(value: Any) -> Any:
+    """Return a scalar as a `Term` does."""
+    kind = type(value)
+    if kind is int or (isinstance(value, float) and math.isfinite(value)):
+        return float(value)
+    if kind is str and (value.isascii() or not _HALF_EMOJI.search(value)):
+        return value
+    if kind is bool or value is None or value is UNDEFINED:
+        return value
+    if kind in (bytes, bytearray):
+        return bytes(value)
+    raise _UnusualError
+
+
+def _string(value: Any) -> str:
+    if type(value) is bytes:
+        raise _UnusualError
+    if type(value) is float and not value.is_integer():
+        return number_text(float(_DIGITS.create_decimal_from_float(value)))
+    return "" if value is UNDEFINED else to_text(value)
+
+
+def _operation(sign: str, left: Term, right: Term) -> Term:
+    if sign == "and":
+        return lambda msg: bool(left(msg) and right(msg))
+    if sign == "or":
+        return lambda msg: bool(left(msg) or right(msg))
+    if sign == "&":
+        return lambda msg: _string(left(msg)) + _string(right(msg))
+    if sign in ("=", "!="):
+        return _equality(left, right, is_negated=sign == "!=")
+    apply = _ARITHMETIC.get(sign) or _ORDER[sign]
+    kinds = (float, str) if sign in _ORDER else (float,)
+
+    def operate(msg: Message) -> Any:
+        a, b = left(msg), right(msg)
+        if type(a) is float is type(b):
+            if math.isfinite(result := apply(a, b)):
+                return result
+        elif type(a) is type(b) in kinds and a.isascii() and b.isascii():
+            return apply(a, b)
+        elif UNDEFINED in (a, b) and all(it is UNDEFINED or type(it) in kinds for it in (a, b)):
+            return UNDEFINED
+        raise _UnusualError
+
+    return operate
+
+
+def _equality(left: Term, right: Term, *, is_negated: bool) -> Term:
+    def compare(msg: Message) -> bool:
+        a, b = left(msg), right(msg)
+        if a is UNDEFINED or b is UNDEFINED:
+            return False
+        return (type(a) is type(b) and a == b) != is_negated
+
+    return compare
