@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.planning.compile import compile_flow, flow_policy
-from vgd_kernel.engine.planning.islands import Guarantees, Islands, choose_engines
+from vgd_kernel.engine.planning.islands import HOLDING, Guarantees, Islands, choose_engines
 from vgd_kernel.equipment import deployment_services as deployment_services
 from vgd_kernel.equipment import make_services as make_services
 from vgd_kernel.equipment import runtime_services
@@ -73,11 +73,21 @@ def check_flow(
     return (*problems, *secret_store(registry).missing(document)) if is_local else problems
 
 
-def engines_of(document: FlowDocument, registry: Registry) -> Islands:
+def engines_of(document: FlowDocument, registry: Registry, *, is_deployed: bool = False) -> Islands:
     """Return the part of a flow that this machine would run in Node-RED's runtime."""
     plan = compile_flow(document, registry, process_environment())
-    guarantees = Guarantees(is_confined=flow_policy(plan, TRUSTED).confined)
+    is_confined = flow_policy(plan, TRUSTED).confined
+    guarantees = Guarantees(is_confined, keeps_state=is_deployed, is_deployed=is_deployed)
     return choose_engines(plan, guarantees, runtime_services())
+
+
+def deployment_warnings(document: FlowDocument, registry: Registry) -> list[Problem]:
+    """Return the differences from Node-RED that only a deployment of a flow has."""
+    if not any(entry["type"] == "function" or entry["type"] in HOLDING for entry in document):
+        return []
+    everywhere = engines_of(document, registry).warnings
+    deployed = engines_of(document, registry, is_deployed=True).warnings
+    return [warning for warning in deployed if warning not in everywhere]
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:

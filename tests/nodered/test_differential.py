@@ -1,4 +1,4 @@
-"""Generated flows give Node-RED's answers on every path: translated, V8, Node.js, and restarted.
+"""Generated flows give Node-RED's answers on every path: translated, V8, Node.js, deployed.
 
 ``python tests/nodered/test_differential.py`` records the answers anew, from a real Node-RED.
 """
@@ -115,16 +115,55 @@ def steps_of(seed):
     return [*steps, report], value in DATA
 
 
-def flow_of(seeds, *, translated=True):
-    entries = []
+SPLIT = {"type": "split", "splt": ",", "spltType": "str", "arraySplt": 1, "arraySpltType": "len"}
+BURSTS = [
+    ["msg.payload = [1, 2, 3];", SPLIT],
+    ["return [[1, 2, 3].map(payload => ({payload}))];"],
+    ["node.send({payload: 1}); node.send({payload: 2}); msg.payload = 3;"],
+    ["flow.set('job', msg.v = {n: 0}); node.send({payload: 1}); msg.payload = 2;"],
+    ["flow.set('job', msg.v = {n: 0}); msg.payload = [1, 2];", SPLIT],
+]
+IS_FREE = {"type": "switch", "property": "busy", "propertyType": "flow", "rules": [{"t": "null"}]}
+RACERS = [
+    [IS_FREE, change("true", "bool", "busy", "flow")],
+    ["if (flow.get('busy')) return; flow.set('busy', true);"],
+    ["flow.set('busy', undefined);"],
+    [change("payload", "msg", "last", "flow")],
+    [change("last", "flow", "topic")],
+    ["flow.set('n', msg.n = (flow.get('n') ?? 0) + 1);"],
+    ["(flow.get('job') ?? {}).n++;"],
+    ["node.send({payload: -msg.payload});"],
+    ["await null;"],
+    [{"type": "junction", "is_fork": True}, CORE[1]],
+    [{"type": "junction", "is_fork": True}, CORE[0]],
+    [{"type": "junction", "is_fork": True}, {"type": "rbe", "func": "rbe", "property": "payload"}],
+    [change("J", "env", "env"), "msg.env.n++;"],
+    *([node] for node in CORE if node["type"] != "delay"),
+    [{"type": "rbe", "func": "rbe", "property": "payload"}],
+    [{"type": "batch", "mode": "count", "count": 1, "overlap": 0}],
+]
+
+
+def burst_of(seed):
+    """Return a chain in which several messages of one input race for the context."""
+    rng = random.Random(seed)
+    steps = [step for racer in rng.choices(RACERS, k=rng.randint(2, 5)) for step in racer]
+    seen = "msg.payload, msg.topic, msg.n, msg.v, msg.env, flow.get('n'), flow.get('last')"
+    report = f"this.node.warn('={seed} ' + JSON.stringify([{seen}])); flow.set('busy', undefined);"
+    return [*rng.choice(BURSTS), *steps, report], True
+
+
+def flow_of(seeds, *, translated=True, grammar=steps_of):
+    entries, env = [], [{"name": "J", "type": "json", "value": '{"n": 0}'}]
     for seed in seeds:
-        entries.append({"id": f"t{seed}", "type": "tab", "label": str(seed)})
-        steps = [{"type": "inject", "props": []}, *steps_of(seed)[0]]
+        entries.append({"id": f"t{seed}", "type": "tab", "label": str(seed), "env": env})
+        steps = [{"type": "inject", "props": []}, *grammar(seed)[0]]
         for number, step in enumerate(steps):
             if isinstance(step, str):
                 code = step if translated else f"try {{ {step} }} finally {{}}"
                 step = {"type": "function", "func": f"{code}\nreturn msg;", "outputs": 1}
             wires = [[f"n{seed}-{number + 1}"] if number + 1 < len(steps) else []]
+            wires[0] += [f"n{seed}-{number + 2}"] if step.get("is_fork") else []
             place = {"id": f"n{seed}-{number}", "z": f"t{seed}", "x": 0, "y": 0, "wires": wires}
             entries.append(place | step)
     return entries
@@ -147,29 +186,37 @@ def ask_node_red(seeds):
         return answers_in(runtime.lines(), seeds)
 
 
-async def play(seeds, services=(), *, presses=2, translated=True, state=None):
+async def play(seeds, services=(), *, presses=2, state=None, is_deployed=False, **flow):
     """Return the log of a run, and the seeds whose nodes have a warning."""
     log = []
+
+    def prepare(run):
+        run.custody.is_available = is_deployed
+
     options = RunOptions(
         services={**make_services(Settings()), **dict(services)},
         observer=lambda event: isinstance(event, LogRecord) and log.append(event.text),
         environment=process_environment(),
         persister=state and FilePersister(state),
+        prepare=prepare,
     )
-    run = await start(FlowDocument(flow_of(seeds, translated=translated)), installed(), options)
+    run = await start(FlowDocument(flow_of(seeds, **flow)), installed(), options)
+    if is_deployed:
+        run.custody.enable()
     try:
         for _ in range(presses):
             for seed in seeds:
                 run.inject(f"n{seed}-0", {})
             assert await run.idle(120)
-        return log, {problem.node[1:].partition("-")[0] for problem in run.problems}
+        warnings = [each for each in run.problems if not each.finding.startswith("A restart")]
+        return log, {problem.node[1:].partition("-")[0] for problem in warnings}
     finally:
         await run.stop()
 
 
-def compare(answers, expected):
+def compare(answers, expected, grammar=steps_of):
     wrong = {
-        seed: (steps_of(int(seed))[0], answers[seed], expected[seed])
+        seed: (grammar(int(seed))[0], answers[seed], expected[seed])
         for seed in answers
         if answers[seed] != expected[seed]
     }
@@ -215,7 +262,22 @@ async def restarted(seeds, expected, folder, caplog):
     compare(answers_in(log, seeds), expected)
 
 
-PATHS = [as_written, untranslated, all_in_node_red, without_nodejs, restarted]
+async def deployed(seeds, expected, folder, caplog, grammar=steps_of):
+    """With acknowledged messages, a flow gives the right answer, or has a warning."""
+    log, warned = await play(seeds, state=folder / "deployed", is_deployed=True, grammar=grammar)
+    answers = answers_in(log, seeds)
+    assert len(warned) < len(seeds) / 2
+    compare({seed: answers[seed] for seed in answers.keys() - warned}, expected, grammar)
+
+
+PATHS = [as_written, untranslated, all_in_node_red, without_nodejs, restarted, deployed]
+
+
+@pytest.mark.integration
+def test_a_deployment_keeps_the_order_of_node_reds_runtime(tmp_path, caplog):
+    seeds = range(200)
+    expected = answers_in(asyncio.run(play(seeds, grammar=burst_of))[0], seeds)
+    asyncio.run(deployed(seeds, expected, tmp_path, caplog, burst_of))
 
 
 @pytest.mark.integration

@@ -4,7 +4,7 @@ import argparse
 import json
 from collections.abc import Iterator
 
-from vgd_kernel.app import check_flow, engines_of, types_for
+from vgd_kernel.app import check_flow, deployment_warnings, engines_of, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine.planning.islands import engine_note
@@ -45,10 +45,12 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
-    """Yield a note for each tab that does not run on the Python engine."""
+    """Yield a note for each tab that does not run on the Python engine, and for deployments."""
     labels = {entry["id"]: entry.get("label") for entry in document}
     for tab, reason in engines_of(document, registry).reasons.items():
         yield engine_note(tab, labels.get(tab), reason)
+    for warning in deployment_warnings(document, registry):
+        yield f"In a deployment: {warning}"
 
 
 def _name_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

@@ -39,6 +39,18 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     assert note in capsys.readouterr().out
 
 
+def test_check_names_what_differs_only_in_a_deployment(tmp_path, capsys):
+    entries = [
+        {"id": "go", "type": "inject", "wires": [["f"]]},
+        FUNCTION | {"wires": [["changed", "out"]]},
+        {"id": "changed", "type": "rbe", "wires": [["out"]]},
+        {"id": "out", "type": "debug"},
+    ]
+    (tmp_path / "a.json").write_text(json.dumps(entries))
+    assert main(["check", "--strict", str(tmp_path / "a.json")]) == 0
+    assert re.search("In a deployment: .*changed.* may pass or fall", capsys.readouterr().out)
+
+
 @pytest.mark.asyncio
 async def test_without_nodejs_the_function_runs_with_a_warning(make_palette):
     async with make_palette(node="no-such-node").run([FUNCTION]) as flow:
@@ -415,7 +427,7 @@ async def test_a_join_in_python_collects_the_same_object_twice(make_palette, tmp
 @pytest.mark.parametrize(
     "node",
     [
-        {"type": "split", "property": "payload.list"},
+        {"type": "split", "property": "payload.list", "stream": True},
         {"type": "csv", "hdrout": "once"},
         {"type": "switch", "property": "payload", "rules": [{"t": "eq", "vt": "prev"}]},
     ],

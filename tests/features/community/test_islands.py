@@ -5,6 +5,7 @@ import datetime
 import os
 import random
 import signal
+from functools import partial
 
 import aiohttp
 import pandas as pd
@@ -267,11 +268,11 @@ async def test_a_crash_loses_neither_contexts_nor_unacknowledged_messages(palett
         await hold(send)
         assert await crash() == (["a"], 2)  # it is repeated from where it entered Node.js
         await hold(lambda: run.custody.accept(send, acknowledge))
-        await until(lambda: [piece["node"] for piece in run.custody.pending()[0]] == ["gate"])
+        await until(lambda: [piece["node"] for piece in run.custody.pending()[0]] == ["count"])
         assert not acknowledged
-        assert await crash() == (["a"], 3)  # and in custody from the node that had it
+        assert await crash() == (["a"], 4)  # also in custody
         await until(lambda: acknowledged)
-        assert acknowledged == [{"n": 3}]
+        assert acknowledged == [{"n": 4}]
 
 
 async def test_parts_have_distinct_ids_that_a_redelivery_reproduces(palette):
@@ -294,6 +295,47 @@ async def test_parts_have_distinct_ids_that_a_redelivery_reproduces(palette):
         await flow.until(lambda: flow.statuses.get("slow"))
         await flow.deploy([*entries[:2], guest("slow", "out", body="process.finish()")])
         assert [(m["payload"], m["_msgid"]) for m in flow.messages] == [("new", "once")]
+
+
+async def test_a_node_behind_another_hands_its_unfinished_messages_to_its_successor(palette):
+    held = """node.on('input', (msg, send, done) => {
+      node.status({text: msg.payload});
+      msg.payload = 'late';
+      (process.unfinished ??= []).push(() => { send(msg); done(); }); })"""
+    first, slow = guest("first", "slow"), core("slow", "scripted", "out", code=held)
+    successor = guest("slow", "out", body="process.unfinished.shift()()")
+    async with palette.run([first, slow]) as flow:
+        acknowledged = []
+
+        async def hold(*texts):
+            for text in texts:
+                send = partial(flow.run.send, "first", {"payload": text})
+                flow.run.custody.accept(send, partial(acknowledged.append, text))
+            await flow.until(lambda: flow.statuses.get("slow") == texts[-1])
+
+        await hold("a", "b")
+        await flow.deploy([first, successor])
+        assert (payloads(flow.messages), acknowledged) == (["a", "b"], ["a", "b"])
+        await flow.deploy([first, slow])
+        await hold("c")
+        await flow.run.deploy(
+            FlowDocument(e for e in flow.run.document if e["id"] != "slow"), "nodes"
+        )
+        await flow.until(lambda: any("removed or disabled" in line for line in flow.log))
+
+
+async def test_messages_that_wait_in_a_switch_are_not_acknowledged(palette):
+    entries = [
+        function("many", "return [Array.from({length: 50}, (_, payload) => ({payload}))]", "if"),
+        core("if", "switch", "g", property="payload", rules=[{"t": "else"}]),
+        guest("g", "out"),
+    ]
+    async with palette.run(entries) as flow:
+        seen = []
+        send = partial(flow.run.send, "many", {})
+        flow.run.custody.accept(send, lambda: seen.append(len(flow.messages)))
+        await until(lambda: seen)
+        assert (seen, len({msg["_msgid"] for msg in flow.messages})) == ([50], 50)
 
 
 async def test_a_table_in_the_context_follows_its_users_between_v8_and_node_js(palette):

@@ -7,7 +7,7 @@ that id, the node and their position. A node type opts in with ``makes_parts``:
 * ``"stream"``: it may send several times, also later.
 
 In a flow with a node that recognizes the branches of a message by its id (``matches_ids``), the
-first message of each output keeps the id.
+first message of each output keeps the id. Node.js numbers its own nodes' messages.
 """
 
 from __future__ import annotations
@@ -45,7 +45,6 @@ class PartIds:
         self._is_per_port = is_per_port
         self._counters: dict[str, Counts] = {}
         self._older: dict[str, Counts] = {}
-        self._is_hosted = False
 
     def receiving(self, target: Callable[[Message], Any]) -> Callable[[Message], None]:
         """Return a target that starts the count again for each input, also for a repeated one."""
@@ -63,13 +62,6 @@ class PartIds:
             for key in (msgid, f"{msgid}/{id(msg)}"):
                 self._counters.pop(key, None)
                 self._older.pop(key, None)
-
-    def resume(self, msg: Message, counts: Counts) -> None:
-        """Continue with the counts that a host keeps for one delivery of an input."""
-        if self._custody.has_stable_ids and isinstance(id := msg.get("_msgid"), str):
-            self._is_hosted = True
-            self._counts(id)  # makes room
-            self._counters[id] = counts
 
     def sending(self, send: Callable[[Message], None], port: int) -> Callable[[Message], None]:
         """Wrap the function of one output."""
@@ -127,8 +119,7 @@ class PartIds:
         return msg if msg.get("_msgid") is id else {**msg, "_msgid": id}
 
     def _counts(self, id: str) -> Counts:
-        if not self._is_hosted:
-            id += self._custody.task_mark(self._node)  # a repeat may be handled at the same time
+        id += self._custody.task_mark(self._node)  # a repeat may be handled at the same time
         counts = self._counters.get(id)
         if counts is None:
             if len(self._counters) >= MAX_INPUTS:

@@ -68,6 +68,7 @@ class Hosts:
         self._in_python: dict[str, Target] = {}
         self._services = world.services
         self._placed: tuple[Plan, Islands] | None = None
+        self._matching: tuple[Plan | None, bool] = None, False
         self._deploys = 0
         self._starts: dict[str, int] = {}
         self.islands = Islands()
@@ -232,7 +233,7 @@ class Hosts:
     def watching(self) -> WatchState:
         """Return what the host must report now."""
         world, reports = self._world, self._world.reports
-        is_stepping = self._is_hooked() or world.custody.has_stable_ids or world.queue.paused
+        is_stepping = self._is_hooked() or world.queue.paused
         hosted = [node for id, node in world.nodes.items() if id in self.islands.hosted]
         ports = {}
         for node in hosted:
@@ -254,8 +255,23 @@ class Hosts:
                 ports[id] = [Interest.NOTHING]
         is_shown = any(o.is_shown for node in hosted for port in node.ports for o in port.observers)
         return WatchState(
-            ports, heard, is_stepping, world.custody.is_on, reports.routing.has_statuses, is_shown
+            ports,
+            heard,
+            is_stepping,
+            world.custody.is_on,
+            reports.routing.has_statuses,
+            is_shown,
+            world.custody.has_stable_ids,
+            self.matches_ids(),
         )
+
+    def matches_ids(self) -> bool:
+        """Return whether a node of the run recognizes the branches of a message by its id."""
+        plan = self._world.plan
+        if self._matching[0] is not plan:
+            configs = (node.config for node in plan.nodes.values())
+            self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
+        return self._matching[1]
 
     def _interest(self, port: Port, wires: Iterable[str]) -> Interest:
         if any(observer.needs_all for observer in port.observers) or self._tapped(wires):
@@ -290,15 +306,12 @@ class Hosts:
         for receiver in self._tapped((id,) if port < 0 else node.plan.wires[port]):
             tapped(receiver.taps, ignore)(last)
 
-    def resume_parts(self, id: str, msg: Message, counts: dict[int, int]) -> None:
-        """Make a node number its next outputs for an input with one delivery's counts."""
-        if (node := self._world.nodes.get(id)) is not None and node.part_ids is not None:
-            node.part_ids.resume(msg, counts)
-
     def deliver(self, sender: str, id: str, msg: Message) -> None:
         if (node := self._world.nodes.get(id)) is not None:
             node.inbox_for(sender).deliver(msg)
             self._world.limits.has_room(node.plan.container)  # makes it count what is queued
+        elif self._world.custody.is_on:
+            self._world.custody.give_up(id, msg, "it was removed or disabled")
 
     def handle(self, id: str, msg: Message) -> None:
         """Let Python's version of a hosted core node handle a message."""

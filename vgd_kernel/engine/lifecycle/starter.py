@@ -107,7 +107,6 @@ class Starter:
         self.hosts = Hosts(world, registry, lambda: self.hooked, self._python_target)
         self._services: Any = world.services
         self._policy_basis: object = None
-        self._matching: tuple[object, bool] = None, False
         self._policy = TRUSTED
 
     def _take_policy(self) -> None:
@@ -247,10 +246,8 @@ class Starter:
     def _handler(self, node: RunningNode) -> Target:
         config = node.plan.config
         is_hosted = node.id in self.hosts.islands.hosted
-        parts = config.makes_parts() if config is not None else ""
-        if parts:
-            custody, is_stream = self._world.custody, is_hosted or parts == "stream"
-            node.part_ids = PartIds(node.id, custody, self._matches_ids, is_stream=is_stream)
+        if not is_hosted:
+            self._number_parts(node)
         ctx = NodeContext(self._world, node)
         if node.type == STATUS_TYPE:
             instance = self._world.nodes[node.plan.container]
@@ -270,6 +267,11 @@ class Starter:
             return ignore
         return node.ports[0].pass_on() if receive is ctx.send and node.ports else receive
 
+    def _number_parts(self, node: RunningNode) -> None:
+        if parts := node.plan.config.makes_parts() if node.plan.config is not None else "":
+            custody, is_stream = self._world.custody, parts == "stream"
+            node.part_ids = PartIds(node.id, custody, self.hosts.matches_ids, is_stream=is_stream)
+
     def _target(self, node: RunningNode) -> Target:
         """Return a node's handler, wrapped for completion reports and asynchronous execution."""
         receive = node.handler or ignore
@@ -280,7 +282,10 @@ class Starter:
     def _python_target(self, node: RunningNode) -> Target:
         """Start Python's version of a hosted core node, beside the host's."""
         assert node.plan.config is not None
-        return self._wrapped(node, node.plan.config.start(NodeContext(self._world, node)) or ignore)
+        self._number_parts(node)
+        receive = node.plan.config.start(NodeContext(self._world, node)) or ignore
+        target = self._wrapped(node, receive)
+        return node.part_ids.receiving(target) if node.part_ids else target
 
     def _wrapped(self, node: RunningNode, receive: Target) -> Target:
         config = node.plan.config
@@ -321,14 +326,6 @@ class Starter:
             self._owners[id(bound)] = node
         node.inbox.bind(bound)
         self.hosts.watching_changed()
-
-    def _matches_ids(self) -> bool:
-        """Return whether a node of the run recognizes the branches of a message by its id."""
-        plan = self._world.plan
-        if self._matching[0] is not plan:
-            configs = (node.config for node in plan.nodes.values())
-            self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
-        return self._matching[1]
 
     def _bind_part_makers(self) -> None:
         self.hosts.watching_changed()

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
 
@@ -43,7 +43,8 @@ _CORE = _SELF_CONTAINED | _SUPERVISED | _WEBSOCKETS | LISTENERS | {
     "function", "http in", "http response", "inject", "link call", "link in", "link out", "tcp in",
     "tcp out", "tcp request", "udp in", "udp out", "websocket in", "websocket out",
 }  # fmt: skip
-_CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b")
+_CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b|^env$")
+_SENDS_SEVERAL = re.compile(r"\bsend\b|\breturn\b(?!\s*(?:[{};]|(?:msg|null)\s*(?:[;}]|$)))", re.M)
 
 
 class TabEngine(NamedTuple):
@@ -154,8 +155,77 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     text = "It sends copies. Unlike in Node-RED, they do not share changes with the context"
     advice = "Read current values from the context after it."
     warnings += [_warning(node, text, advice) for node in others if _needs_originals(node)]
+    text = (
+        "It runs in Python, which saves its state. Unlike in Node-RED, its messages may pass or "
+        "fall behind others from the same input, or see the context at a later time"
+    )
+    advice = "If that order matters, do its work in a function node."
+    warnings += [_warning(node, text, advice) for node in _reordering(plan, islands, sharing)]
     holders = frozenset(node.id for node in others if _holds_objects(node))
     return replace(islands, warnings=tuple(warnings), refreshed=holders)
+
+
+def _reordering(plan: Plan, islands: Islands, sharing: Collection[str]) -> Iterator[NodePlan]:
+    """Yield the Python nodes whose round trip may change an order that is fixed in Node-RED."""
+    nodes, senders = plan.nodes, _senders(plan)
+    receivers = {id: [to for port in node.wires for to in port] for id, node in nodes.items()}
+    timed = {
+        id for id, n in nodes.items() if n.builtin_type == "delay" and not _may_send_at_once(n)
+    }
+    for id, node in nodes.items():
+        if id in islands.hosted or not _may_send_at_once(node):
+            continue
+        before, after = _reach(senders, {id}), _reach(receivers, {id}) - {id}
+        forks = [each for each in before - {id} if _sends_several(nodes[each])]
+        is_last = node.builtin_type == "join" and node.entry.get("mode", "auto") == "auto"
+        if is_last and [sum(map(len, nodes[each].wires)) for each in forks] == [1]:
+            continue  # it sends when all other messages have reached it
+        related = _reach(receivers, forks, without=timed - before)
+        users = {each for each in related if _names_context(nodes[each].entry)}
+        merges = any(len(senders[each] & related) > 1 for each in after)
+        has_race = len(users) > 1 and not users.isdisjoint(after)
+        hosted = len(islands.hosted & related)
+        if (hosted and (merges or has_race)) or (hosted > 1 and id in sharing):
+            yield node
+
+
+def _may_send_at_once(node: NodePlan) -> bool:
+    if node.builtin_type == "delay":
+        return node.entry.get("pauseType") == "rate"
+    if node.builtin_type == "trigger":
+        return node.entry.get("op1type") != "nul"
+    return is_holding(node) or (node.builtin_type == "switch" and _remembers(node.entry))
+
+
+def _sends_several(node: NodePlan) -> bool:
+    """Return whether a node may send more than one message for an input."""
+    if sum(map(len, node.wires)) > 1 or node.builtin_type in ("batch", "sort"):
+        return True
+    if node.builtin_type == "function":
+        return bool(_SENDS_SEVERAL.search(str(node.entry.get("func"))))
+    return node.config is not None and bool(node.config.makes_parts())
+
+
+def _senders(plan: Plan) -> dict[str, set[str]]:
+    senders: dict[str, set[str]] = defaultdict(set)
+    for node in plan.nodes.values():
+        for port in node.wires:
+            for id in port:
+                senders[id].add(node.id)
+    return senders
+
+
+def _reach(
+    neighbors: Mapping[str, Collection[str]], ids: Collection[str], without: Collection[str] = ()
+) -> set[str]:
+    """Return some nodes and all that they lead to."""
+    reached, waiting = set(ids), list(ids)
+    for id in waiting:
+        waiting += (
+            new := {to for to in neighbors.get(id, ()) if to not in reached and to not in without}
+        )
+        reached |= new
+    return reached
 
 
 def _needs_originals(node: NodePlan) -> bool:
@@ -174,6 +244,8 @@ def is_holding(node: NodePlan) -> bool:
     if node.builtin_type == "csv":
         entry = node.entry
         return bool(entry.get("hdrin")) or "once" in entry.values() or "mult" in entry.values()
+    if node.builtin_type == "split":
+        return bool(node.entry.get("stream"))
     return node.builtin_type in HOLDING and getattr(node.config, "targetType", "") != "msg"
 
 
@@ -298,13 +370,9 @@ def _shared(plan: Plan, node: NodePlan, *, has_callers: bool) -> Iterator[tuple[
 
 def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) -> set[str]:
     """Return the nodes that only Python nodes feed: left there, they see exact Python values."""
-    senders: dict[str, set[str]] = defaultdict(set)
-    for node in plan.nodes.values():
-        for port in node.wires:
-            for id in port:
-                senders[id].add(node.id)
+    senders = _senders(plan)
     others = plan.nodes.keys() - moved - guests.keys()
-    pass_objects_on = LISTENERS | HOLDING | FILE_TYPES | {"http request", "inject", "switch"}
+    pass_objects_on = LISTENERS | HOLDING | FILE_TYPES | _SUPERVISED | {"inject", "switch"}
     python = {id for id in others if plan.nodes[id].type not in pass_objects_on}
     waiting = list(python)
     while waiting:

@@ -74,6 +74,7 @@ class HostedNode:
         node = self.node
         uses = [] if node is None else [field for field, _, _ in config_references(type(node))]
         mark = {"package": self.package, "start": self.start, "uses": uses}
+        mark["makesParts"] = node is not None and bool(node.makes_parts())
         if isinstance(node, Guest):
             return mark | {"set": node.origin.set}
         kind = self.ctx.node_type if node is None else node.spec.type
@@ -88,7 +89,6 @@ class Delivery:
     Attributes:
         is_sent: The current process has received it.
         ends: The number of processes that had it and exited for an unknown reason.
-        parts: Counts what the current process has sent for it; see `engine.delivery.part_ids`.
     """
 
     hosted: HostedNode
@@ -96,7 +96,6 @@ class Delivery:
     acknowledged: asyncio.Future[None]
     is_sent: bool = False
     ends: int = 0
-    parts: dict[int, int] = dataclasses.field(default_factory=dict)
 
     def give_up(self, reason: str) -> None:
         """Fail the message with an error of its node."""

@@ -58,7 +58,6 @@ class Reports:
             "log": self._log,
             "env": self._view.env,
             "respond": HttpResponse.answer,
-            "pass": lambda sender, id, msg: self._view.deliver(sender, id, self._message(msg)),
             "handle": lambda id, msg: self._view.handle(id, self._message(msg)),
             "give": self._give,
             "seen": self._view.count,
@@ -82,7 +81,10 @@ class Reports:
 
     def _give(self, id: str, msg: Message) -> None:
         self._view.count(id, -1, 1)
-        self._view.deliver("", id, self._message(msg))
+        self.deliver("", id, msg)
+
+    def deliver(self, sender: str, id: str, msg: Message) -> None:
+        self._view.deliver(sender, id, self._message(msg))
 
     def _counts(self, counts: list[tuple[str, int, int]]) -> None:
         for each in counts:

@@ -167,7 +167,7 @@ class NodeRedSidecar:
         if self._process is not None and (now := self._view.watching()) != self._watching:
             self._watching = now
             flags = now.is_stepping, now.is_durable, now.is_status_heard, now.is_shown
-            self._notify("watch", now.ports, now.heard, *flags)
+            self._notify("watch", now.ports, now.heard, *flags, now.has_stable_ids, now.matches_ids)
 
     async def is_idle(self) -> bool:
         """Return whether no node in Node.js is processing a message."""
@@ -273,6 +273,7 @@ class NodeRedSidecar:
             "idle": self._on_idle,
             **self._reports.handlers(),
             "send": self._on_send,
+            "pass": self._on_pass,
             **self._renewals.handlers(),
             "ack": self._on_ack,
             "deployed": self._on_deployed,
@@ -385,13 +386,18 @@ class NodeRedSidecar:
         self._regulate()
 
     def _on_send(self, id: str, port: int, cause: int, msg: Message) -> None:
-        delivery = self._deliveries.get(cause)
-        if delivery is not None and not delivery.acknowledged.cancelled():
-            if delivery.hosted.ctx.id == id:
-                self._view.resume_parts(id, delivery.msg, delivery.parts)
-        elif cause and self._watching and self._watching.is_durable:
-            return  # the node has stopped, and its successor gets the input again
-        self._reports.send(id, port, msg)
+        if not self._is_repeated(cause):
+            self._reports.send(id, port, msg)
+
+    def _on_pass(self, sender: str, id: str, cause: int, msg: Message) -> None:
+        if not self._is_repeated(cause):
+            self._reports.deliver(sender, id, msg)
+
+    def _is_repeated(self, number: int) -> bool:
+        """Return whether the node of a delivery has stopped, so that its successor gets it."""
+        delivery = self._deliveries.get(number)
+        has_stopped = delivery is None or delivery.acknowledged.cancelled()
+        return bool(number and has_stopped and self._watching and self._watching.is_durable)
 
     def _on_ack(self, numbers: list[int]) -> None:
         for delivery in map(self._deliveries.get, numbers):
@@ -437,8 +443,7 @@ class NodeRedSidecar:
     def _send(self, number: int, delivery: Delivery) -> None:
         if self._is_watch_due:
             self._send_watching()
-        delivery.is_sent, delivery.parts = True, {}
-        self._view.resume_parts(delivery.hosted.ctx.id, delivery.msg, delivery.parts)
+        delivery.is_sent = True
         try:
             self._notify("input", number, delivery.hosted.ctx.id, with_live_parts(delivery.msg))
         except FlowError as error:

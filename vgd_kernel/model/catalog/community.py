@@ -100,10 +100,12 @@ class WatchState:
     Attributes:
         ports: The levels of each hosted node: first for input without a wire, then for its outputs.
         heard: The nodes whose completions have a listener.
-        is_stepping: Hooks, traces or checkpoints need every message to pass through the run.
+        is_stepping: Hooks or traces need every message to pass through the run.
         is_durable: Contexts must be saved before a message counts as handled.
         is_status_heard: The run has a status node.
         is_shown: A canvas or a notebook shows the run, so reports should be prompt.
+        has_stable_ids: The host numbers parts; see `engine.delivery.part_ids`.
+        matches_ids: The first message of each output keeps the ID of its input.
     """
 
     ports: Mapping[str, list[Interest]]
@@ -112,6 +114,8 @@ class WatchState:
     is_durable: bool
     is_status_heard: bool
     is_shown: bool
+    has_stable_ids: bool
+    matches_ids: bool
 
 
 class LentContexts(Protocol):
@@ -179,9 +183,6 @@ class RunView(Protocol):
 
     def count(self, id: str, port: int, count: int, last: Message | None = None) -> None:
         """Count messages that the host has delivered itself; port -1 is an input without a wire."""
-
-    def resume_parts(self, id: str, msg: Message, counts: dict[int, int]) -> None:
-        """Continue numbering a node's outputs for an input from one delivery's counts."""
 
     def deliver(self, sender: str, id: str, msg: Message) -> None:
         """Queue a message for a node; the host counts it."""

@@ -110,6 +110,9 @@ function speedUpFunctions() {
   vm.Script = Script;
 }
 
+let util;
+const clone = msg => util.cloneMessage(msg);
+
 /** Return a function that registers an entry's core type and loads a function node's modules. */
 function loader(fromRuntime, { palette }) {
   const registry = fromRuntime('@node-red/registry');
@@ -117,6 +120,7 @@ function loader(fromRuntime, { palette }) {
   const folder = path.dirname(fromRuntime.resolve('@node-red/nodes/package.json'));
   const libraries = new Map();
   const loaded = new Set();
+  ({ util } = fromRuntime('@node-red/util'));
   speedUpFunctions();
   registry.checkFlowDependencies = async () => {}; // one missing module would stop all flows
 
@@ -174,6 +178,13 @@ function doneTimeoutMs(node, callsDone, usualMs) {
   }
 }
 
+/** Whether a node may still work on a message after its handler has returned. */
+const mayWait = node =>
+  (node.mayWait ??=
+    node.type === 'function'
+      ? Boolean(node.ini) || /\b(?:await|done|then|Promise|async)\b/.test(node.func)
+      : doneTimeoutMs(node, true, 1) > 0);
+
 /** Whether a delay node holds messages; on a reset it drops them without `done`. */
 const isDelaying = node => node.type === 'delay' && node.buffer?.length + node.idList?.length > 0;
 
@@ -189,7 +200,7 @@ const isDue = node =>
  * Node-RED drops messages while a broker is not connected. As in Python's client, all of them wait
  * for the first attempt to connect, and those with QoS 1 or 2 also for later ones.
  */
-function queueWhileOffline(broker, { cloneMessage }) {
+function queueWhileOffline(broker) {
   const { connect, publish } = broker;
   const waiting = [];
   let isFirstAttempt = false;
@@ -212,7 +223,7 @@ function queueWhileOffline(broker, { cloneMessage }) {
   broker.publish = (msg, done) => {
     const mayWait = broker.client && !broker.closing && (isFirstAttempt || msg.qos > 0);
     if (broker.connected || !mayWait) return publish(msg, done);
-    if (waiting.length < MAX_QUEUED) return void waiting.push([cloneMessage(msg), done]);
+    if (waiting.length < MAX_QUEUED) return void waiting.push([clone(msg), done]);
     const error = new Error(`${MAX_QUEUED} messages are already queued for the offline broker.`);
     if (done) done(error);
     else broker.error(error, msg);
@@ -223,9 +234,11 @@ function queueWhileOffline(broker, { cloneMessage }) {
 module.exports = {
   PACKAGE,
   TRANSFORMS,
+  clone,
   isDelaying,
   isDue,
   loader,
+  mayWait,
   doneTimeoutMs,
   queueWhileOffline
 };

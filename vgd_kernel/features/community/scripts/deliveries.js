@@ -49,17 +49,21 @@ const endAfterWork = hop => (hop.msg && lateWork.isPending(hop) ? hop.waitFor(1)
 
 /** One message at one node. It also owns the async work that its handler starts (./blame.js). */
 class Hop {
+  counts = undefined;
   hasSent = false;
+  input = undefined;
+  isRepeated = false;
   key = undefined;
   limitMs = Infinity;
   untilMs = 0;
 
-  /** `delivery`: `{number, open, acknowledge}` of the message from Python that has led to it. */
+  /** `delivery`: `{number, open, acknowledge, entry}` of the message from Python that has led to it. */
   constructor(tracker, msg, delivery) {
     this.tracker = tracker;
     this.node = tracker.id;
     this.package = tracker.package;
     this.msg = msg;
+    this.id = msg._msgid;
     this.delivery = delivery;
     openCount++;
     if (delivery) delivery.open++;
@@ -81,12 +85,25 @@ class Hop {
     }
   }
 
+  /** Another node gets the message. The hop stays open only so that late results are dropped. */
+  supersede() {
+    if (this.msg === undefined) return;
+    this.isRepeated = true;
+    this.#leaveDelivery();
+    this.waitFor(this.input ? Math.min(this.limitMs, DONE_TIMEOUT_MS) : 0);
+  }
+
+  #leaveDelivery() {
+    if (this.delivery && --this.delivery.open === 0) this.delivery.acknowledge();
+    this.delivery = undefined;
+  }
+
   end() {
     if (this.msg === undefined) return;
     if (this.key) this.tracker.open.delete(this.key);
-    this.msg = this.key = undefined;
+    this.msg = this.key = this.input = undefined;
     openCount--;
-    if (this.delivery && --this.delivery.open === 0) this.delivery.acknowledge();
+    this.#leaveDelivery();
   }
 }
 
@@ -95,6 +112,7 @@ class HopTracker {
   open = new Map();
   callsDone = undefined;
   #isExamined = false;
+  #queued = [];
 
   constructor(node, name) {
     this.node = node;
@@ -106,6 +124,19 @@ class HopTracker {
   get expectsDone() {
     return this.node._expectedDoneCount > 0 && this.callsDone !== false;
   }
+
+  /** Before a hop whose message must not be lost: keep what a successor or its source needs. */
+  secure(hop) {
+    if (!this.isCore || core.mayWait(this.node)) hop.input = core.clone(hop.msg);
+    if (this.node.type !== 'switch') return;
+    hop.waitFor(Infinity); // it takes one message in each turn, and never calls `done`
+    if (this.#queued.push(hop) === 1) nextTurn(this.#dequeue);
+  }
+
+  #dequeue = () => {
+    this.#queued.shift().end();
+    if (this.#queued.length) nextTurn(this.#dequeue);
+  };
 
   /** Decide how long to wait for a hop whose handler has returned. */
   returned(hop) {
@@ -135,7 +166,7 @@ class HopTracker {
       if (!left--) break;
       if (hop.msg._msgid === id) return hop;
     }
-    return mayBeNew ? own : undefined;
+    return mayBeNew ? (own ?? this.#queued[0]) : undefined;
   }
 
   /** Return the hop that caused an outgoing message. */
@@ -152,13 +183,6 @@ class HopTracker {
   release(msg) {
     const hop = this.#find(msg, false);
     if (hop) (this.isCore ? endAfterWork : end)(hop); // a function is done when it returns
-  }
-
-  /** `isRepeated`: its successor gets the messages too, so Python must recognize late results. */
-  close(isRepeated) {
-    this.open.forEach(
-      isRepeated ? hop => hop.waitFor(Math.min(hop.limitMs, DONE_TIMEOUT_MS)) : end
-    );
   }
 }
 

@@ -23,7 +23,7 @@ blame.watch(options.marker, wires.report);
 const fromRuntime = createRequire(path.join(options.runtime, 'package.json'));
 const RED = fromRuntime('@node-red/runtime');
 const registry = fromRuntime('@node-red/registry');
-const { events, i18n, log, util } = fromRuntime('@node-red/util');
+const { events, i18n, log } = fromRuntime('@node-red/util');
 const packages = require('./packages')(fromRuntime, options.loadS);
 const prepareCore = core.loader(fromRuntime, options);
 
@@ -157,7 +157,7 @@ function createNodes() {
     if (_alias) credentials.add(_alias, credentials.get(id) ?? {}); // where Node-RED looks for them
     if (type === 'function') compiling.add(id);
     let node = await blame.start(id, mark.package, () => createNode(flow, entry));
-    if (node && type === 'mqtt-broker') core.queueWhileOffline(node, util);
+    if (node && type === 'mqtt-broker') core.queueWhileOffline(node);
     if (!entry.wires) return node;
     if (!node) failedStandIns.set(id, (node = await createNode(flow, standInFor(entry))));
     node.type = mark.type ?? type;

@@ -1,8 +1,8 @@
 // Remembers the objects of a message that passes through Python, as at a delay node of a deployment.
 // Python works on copies. Where one comes back unchanged, the message gets the object itself again.
 'use strict';
-const { types } = require('node:util');
 const { digestOf } = require('./contexts');
+const { clone } = require('./core');
 
 /** Many messages never come back, so the oldest are forgotten. */
 const MAX_BYTES = 32 * 2 ** 20;
@@ -10,8 +10,6 @@ const ENTRY_BYTES = 1024;
 
 const away = new Map(); // by message ID, which clones and the parts of a sequence share
 let bytes = 0;
-
-const isSharedByClones = value => Buffer.isBuffer(value) || types.isNativeError(value);
 
 const dataOf = msg => ({ ...msg, req: undefined, res: undefined });
 
@@ -22,10 +20,12 @@ const objectsOf = msg =>
 function remember(msg, receivers, ofClones) {
   const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
   const sent = dataOf(msg);
+  const clones = ofClones.length > receivers.length && parts.length ? clone(sent) : undefined;
   let size = parts.reduce((sum, part) => sum + part.size, ENTRY_BYTES);
   for (const value of Object.values(sent)) size += typeof value === 'string' ? value.length : 0;
   if (!away.has(msg._msgid)) away.set(msg._msgid, new Set());
-  away.get(msg._msgid).add({ original: new WeakRef(msg), sent, parts, receivers, ofClones, size });
+  const original = new WeakRef(msg);
+  away.get(msg._msgid).add({ original, sent, clones, parts, receivers, ofClones, size });
   bytes += size;
   for (const [id, entries] of away) {
     if (bytes <= MAX_BYTES) break;
@@ -46,7 +46,7 @@ function find(msg, receiver) {
     const isClone = !entry.receivers.includes(receiver);
     digests ??= new Map(objectsOf(msg).map(([key, value]) => [key, digestOf(value).digest]));
     const parts = entry.parts
-      .filter(p => !isClone || isSharedByClones(p.value))
+      .map(p => (isClone ? { ...p, value: entry.clones[p.key] } : p)) // which share buffers
       .filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
     if (!best || parts.length > best.parts.length) best = { entry, parts };
   }

@@ -3,7 +3,7 @@
 // Node-RED routes and clones each message and calls package hooks. Only the last step is replaced:
 // a message for a Python node, which has a *stand-in* here, is sent to Python. For other messages,
 // Python gets counts, and copies if the port is watched. In *step* mode every wire goes through
-// Python, for its breakpoints, hooks, traces and checkpoints.
+// Python, for its breakpoints, hooks and traces.
 'use strict';
 const blame = require('./blame');
 const border = require('../../../services/nodejs/scripts/border');
@@ -12,6 +12,7 @@ const contexts = require('./contexts');
 const core = require('./core');
 const nextTurn = require('./turns');
 const originals = require('./originals');
+const PartIds = require('./part-ids');
 const web = require('./web');
 const { HopTracker, Hop, openCount } = require('./deliveries');
 
@@ -156,12 +157,14 @@ class WiredNode extends HopTracker {
 
   constructor(node, mark) {
     super(node, mark.package);
+    this.start = mark.start;
     this.returns = Boolean(mark.returns);
     this.readsPython = Boolean(mark.readsPython);
     this.canWait = Boolean(mark.canWait);
     this.clones = Boolean(mark.clones);
     this.isRemote = Boolean(mark.isRemote);
     this.isTrusted = this.isCore && core.TRANSFORMS.has(node.type);
+    this.partIds = mark.makesParts ? new PartIds() : undefined;
     this.given = new Port(node.id, -1);
     this.watch();
   }
@@ -191,11 +194,15 @@ const receiveHop = hop => ownReceive.call(hop.tracker.node, hop.msg);
 /** Hand a message to its node; true if the node still works on it. */
 function run(hop) {
   const { tracker: wired, msg, delivery, node: id } = hop;
+  if (deferred?.closed.get(id) === wired) return void hop.waitFor(Infinity);
   if (wired.isRemote || wired.needsPython(msg)) {
-    cross(wired.node, border.notify, wired.isRemote ? ['pass', '', id] : ['handle', id], msg);
+    const call = wired.isRemote ? ['pass', '', id, delivery?.number ?? 0] : ['handle', id];
+    cross(wired.node, border.notify, call, msg);
     hop.end();
     return false;
   }
+  if (watching.hasStableIds) wired.partIds?.begin(hop);
+  if (watching.isDurable) wired.secure(hop);
   if (blame.isMarkingAll())
     blame.as(hop, delivery ? `input ${delivery.number} ${id}` : `node ${id}`, receiveHop);
   else (wired.isTrusted ? blame.during : blame.within)(hop, receiveHop);
@@ -219,7 +226,7 @@ function deliver(number, node, msg) {
     const own = node.props.filter(({ p }) => !Object.hasOwn(overrides, p));
     msg = { _msgid: msg._msgid, ...overrides, __user_inject_props__: own };
   }
-  const hop = new Hop(node[WIRED], msg, { number, open: 0, acknowledge });
+  const hop = new Hop(node[WIRED], msg, { number, open: 0, acknowledge, entry: node[WIRED] });
   nextTurn(() => blame.as(hop, `input ${number} ${node.id}`, run));
 }
 
@@ -249,7 +256,8 @@ function carry({ source, destination, msg }) {
       crossWire(source.node, border.notify, call, msg, destination.node);
   } else if (wired.isRemote) {
     const notify = wired.canWait ? border.notifyLater : border.notify;
-    crossWire(source.node, notify, ['pass', source.id, destination.id], msg, destination.node);
+    const call = ['pass', source.id, destination.id, causeNumber()];
+    crossWire(source.node, notify, call, msg, destination.node);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
@@ -285,12 +293,21 @@ function interceptNodes({ prototype }, { log, util }) {
   const { updateWires, send: ownSend, _complete, close } = prototype;
   ownReceive = prototype.receive;
 
+  /** Return a node's result with IDs that a redelivery reproduces. */
+  function withStableIds(wired, result, port) {
+    if (Array.isArray(result))
+      return result.map((each, at) => withStableIds(wired, each, port ?? at));
+    if (!result || typeof result !== 'object') return result;
+    cause ??= wired.causeOf(result);
+    if (causeNumber()) result._msgid ||= cause.id;
+    if (!wired.partIds || typeof result._msgid !== 'string') return result;
+    return wired.partIds.numbered(result, wired.id, (watching.matchesIds && port) || 0, cause);
+  }
+
   function leaves(wired, number, msg, id) {
     const port = wired.ports[number];
     if (!port || !msg || typeof msg !== 'object') return id;
     cause ??= wired.causeOf(msg);
-    // Python derives ids that a redelivery reproduces
-    if (watching.isDurable && causeNumber()) msg._msgid ||= cause.msg._msgid;
     msg._msgid ||= id ?? util.generateId();
     if (port.level !== STEPS) port.note(msg);
     else if (!firstRunning(wired.node, number) && !isStarting(wired))
@@ -314,12 +331,15 @@ function interceptNodes({ prototype }, { log, util }) {
   }
 
   function send(node, wired, result) {
-    const isPlain = !hooked.size && !deferred && prototype.send === ownSend;
+    const isPlain =
+      !hooked.size && !deferred && !watching.hasStableIds && prototype.send === ownSend;
     if (isPlain && sendDirectly(node, wired, result)) return;
     if (deferred && !watching.isStepping && defer(node, wired, result)) return;
     const outer = cause;
     cause = undefined;
     try {
+      if (watching.hasStableIds) result = withStableIds(wired, result);
+      if (cause?.isRepeated) return;
       if (!Array.isArray(result)) leaves(wired, 0, result);
       else
         for (let number = 0, id; number < result.length; number++)
@@ -339,7 +359,7 @@ function interceptNodes({ prototype }, { log, util }) {
   /** Node-RED would drop what is sent to a node that it is about to start. */
   function defer(node, wired, result) {
     if (isStarting(wired)) return false;
-    const isReady = id => node._flow.getNode(id);
+    const isReady = id => node._flow.getNode(id) && !deferred.closed.has(id);
     if (!deferred.senders.has(node) && node.wires.flat().every(isReady)) return false;
     const hop = new Hop(wired, {}, wired.causeOf(result)?.delivery);
     deferred.senders.add(node);
@@ -382,7 +402,8 @@ function interceptNodes({ prototype }, { log, util }) {
       wired.isRemote = true; // what is on its way goes to the node's successor
       wiredNodes.delete(this.id);
       // else the process ends, and the next one gets them again
-      if (deferred) wired.close(watching.isDurable);
+      if (watching.isDurable) deferred?.closed.set(this.id, wired);
+      else if (deferred) wired.open.forEach(hop => hop.end());
       return close.call(this, removed);
     }
   });
@@ -398,11 +419,21 @@ function register(node, mark) {
 
 const release = (node, msg) => node[WIRED]?.release(msg);
 
+/** Give an unfinished message of a closed node to its successor, or else to Python. */
+function handOver({ tracker, input, msg, delivery }) {
+  const entry = delivery?.entry;
+  if (entry && wiredNodes.get(entry.id)?.start !== entry.start) return; // Python repeats it
+  nextTurn(run, new Hop(wiredNodes.get(tracker.id) ?? tracker, input ?? msg, delivery));
+}
+
 async function whileDeploying(work) {
-  const { sends } = (deferred = { senders: new Set(), sends: [] });
+  const { sends, closed } = (deferred = { senders: new Set(), sends: [], closed: new Map() });
   await work();
   deferred = undefined;
+  const unfinished = [...closed.values()].flatMap(({ open }) => [...open.values()]);
+  unfinished.forEach(handOver);
   for (const send of sends) send();
+  for (const hop of unfinished) hop.supersede();
 }
 
 /** Report whether no node is processing a message or waiting for a timer. */
@@ -433,9 +464,10 @@ module.exports = {
   register,
   status,
   report,
-  watch(ports, heard, isStepping, isDurable, isStatusHeard, isShown) {
+  watch(ports, heard, isStepping, isDurable, isStatusHeard, isShown, hasStableIds, matchesIds) {
     border.setHurry(isShown);
     watching = { ports, heard: new Set(heard), isStepping, isDurable, isStatusHeard };
+    Object.assign(watching, { hasStableIds, matchesIds });
     for (const each of wiredNodes.values()) each.watch();
   },
   reportIdle,

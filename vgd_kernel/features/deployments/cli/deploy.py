@@ -6,7 +6,7 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.app import check_flow, types_for
+from vgd_kernel.app import check_flow, deployment_warnings, types_for
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.options import read_pair, read_pairs
@@ -113,7 +113,7 @@ def run(arguments: argparse.Namespace) -> int:
     registry = types_for(document, flow_file(arguments.file), "deployments", may_run=True)
     problems = check_flow(document, registry, is_local=False)
     refuse(problems, strict=arguments.strict)
-    for problem in problems:
+    for problem in (*problems, *deployment_warnings(document, registry)):
         say(f"vgd: {problem.severity}: {problem}", error=True)
     name = arguments.name or Path(arguments.file).name.partition(".")[0]
     placement: dict[str, Any] = {"labels": read_pairs(arguments.on)} if arguments.on else {}
