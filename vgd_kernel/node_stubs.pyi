@@ -40,6 +40,7 @@ class CleaningRow(TypedDict, total=False):
     to: str
     decimal: Literal[".", ","]
     by: Sequence[str]
+    keep_words: bool
 
 class ConditionRow(TypedDict, total=False):
     column: str
@@ -279,10 +280,11 @@ class _SharedMethods:
     def dates_and_text(
         self, /, column: str = "", *,
         action: Literal["read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length", "replace", "split", "extract", "pad", "months", "rows", "columns"] = "period",
-        order: Literal["auto", "day", "month", "seconds", "excel", "format"] = "auto",
+        order: Literal["auto", "day", "month", "seconds", "milliseconds", "excel", "format"] = "auto",
         part: Literal["year", "quarter", "month", "month name", "week", "day", "weekday", "hour", "minute", "ISO year", "ISO year and week"] = "year",
         period: Literal["hour", "day", "week", "month", "quarter", "year"] = "month",
-        format: str = "%Y-%m-%d", zone: str = "UTC", find: str = "", replacement: str = "",
+        period_zone: Literal["warn", "keep", "drop"] = "warn", format: str = "%Y-%m-%d",
+        zone: str = "UTC", from_zone: str = "", find: str = "", replacement: str = "",
         separator: str = "", piece: int = 1, pattern: str = "", width: int = 5, months: int = 1,
         to: str = "", description: str | None = None, disabled: bool | None = None, name: str = "",
         id: str | None = None, at: tuple[float, float] | None = None,
@@ -1029,10 +1031,11 @@ class _SharedMethods:
         format: Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"] = "",
         sheet: str = "", separator: str = "", decimal: Literal[".", ","] = ".", encoding: str = "",
         append: bool = False, partition_by: Sequence[str] | None = None,
-        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        keep_partitions: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite."""
     def xml(

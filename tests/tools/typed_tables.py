@@ -53,6 +53,8 @@ STORED_COLUMNS = COLUMNS | {  # for round trips only: DuckDB calculates differen
     "address": (pa.uint32(), [2**32 - 1, 1]),
     "alarm": (pa.time32("ms"), [datetime.time(7, 30, 0, 250_000)]),
     "lag": (pa.duration("ms"), [datetime.timedelta(-2, 5.5), datetime.timedelta(days=400)]),
+    "early": (pa.duration("us"), [datetime.timedelta(minutes=-90), datetime.timedelta(0, -0.25)]),
+    "keys": (pa.list_(pa.uuid()), [[uuid.UUID(int=1).bytes, None], []]),
     "key": (pa.uuid(), [uuid.UUID(int=1).bytes, uuid.UUID(int=2**127 + 255).bytes]),
     "grade": (pa.dictionary(pa.int8(), pa.string(), ordered=True), ["low", "high"]),
     "stock": (pa.map_(pa.string(), pa.int64()), [[("a", 2**60 + 1), ("b", None)], [("c", 1)], []]),
@@ -66,6 +68,12 @@ STORED_COLUMNS = COLUMNS | {  # for round trips only: DuckDB calculates differen
 }
 
 
+def typed_array(values, kind):
+    """Return an Arrow array; Arrow builds lists of UUIDs only by a cast."""
+    is_uuid_list = kind == pa.list_(pa.uuid())
+    return pa.array(values, pa.list_(pa.binary(16)) if is_uuid_list else kind).cast(kind)
+
+
 def typed_table(seed, without=()):
     """Return an Arrow table of up to five random columns, some with nulls."""
     rng = random.Random(seed)
@@ -73,7 +81,7 @@ def typed_table(seed, without=()):
     for name in rng.sample([x for x in STORED_COLUMNS if x not in without], rng.randint(1, 5)):
         kind, values = STORED_COLUMNS[name]
         values = rng.choice([values, values, [*values, None], [*values, None], [None]])
-        columns[name] = pa.array(rng.choices(values, k=rows), kind)
+        columns[name] = typed_array(rng.choices(values, k=rows), kind)
     return pa.table(columns)
 
 

@@ -34,6 +34,7 @@ FEATURE = Feature(
         "inspection.previews",
         "inspection.upstream",
         "model",
+        "nodes._frames",
         "nodes._helpers.arrow_columns",
         "nodes._helpers.times",
         "nodes._page.plotly_script",

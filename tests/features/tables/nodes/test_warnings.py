@@ -1,12 +1,182 @@
-"""Warnings that repeat take one line."""
+"""A result that rests on a guess gets a warning, and warnings that repeat take one line."""
 
-from __future__ import annotations
-
+import datetime
 from pathlib import Path
 
+import pandas as pd
+import polars as pl
+import pytest
+from table_chains import assert_as_reference, query_of, run
+
+from vgd_kernel import col
+from vgd_kernel.features.tables.columns import formula_of
 from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style
 from vgd_kernel.features.tables.nodes._warnings import summarize
+from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model import installed
+
+BERLIN = "Europe/Berlin"
+
+
+def step(type, **fields):
+    return installed().get(type)(**fields)
+
+
+def formula(text):
+    return step("add column", mode="expression", expression=text)
+
+
+def times(start, zone=BERLIN, count=400, every="15min"):
+    return pd.DataFrame({"t": pd.date_range(start, periods=count, freq=every, tz=zone, unit="us")})
+
+
+def warnings_of_both(node, table):
+    """Return a step's warnings, after checking that a query gives the same."""
+    links = [(node, [])]
+    assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+    return node.apply(table)[1]
+
+
+@pytest.fixture
+def read(tmp_path):
+    def read(*texts, **options):
+        for at, text in enumerate(texts):
+            (tmp_path / f"{at}.csv").write_text(text)
+        return read_table(str(tmp_path / "*.csv"), Options(**options))
+
+    return read
+
+
+@pytest.mark.parametrize(
+    ("zone", "start"),
+    [
+        (BERLIN, "2024-03-30"),
+        (BERLIN, "2024-10-26"),
+        ("America/Santiago", "2024-09-07"),  # skips midnight
+        ("America/Havana", "2024-11-02"),  # repeats midnight
+    ],
+)
+@pytest.mark.parametrize(("period", "every"), [("hour", 2), ("hour", 4), ("day", 1), ("week", 1)])
+def test_a_resampled_period_starts_at_its_first_instant(zone, start, period, every):
+    table = times(pd.Timestamp(start) - pd.Timedelta(days=5), zone, count=1000)
+    figures = [{"function": "min", "column": "first"}]
+    node = step("resample", column="t", period=period, every=every, summaries=figures)
+    result, warnings = node.apply(table.assign(first=table["t"]))
+    assert (result["t"].tolist(), warnings) == (result["first_min"].tolist(), [])
+    filled = node.apply(result.iloc[[0, -1]].assign(first=0))[0]
+    assert filled["t"].equals(result["t"])
+
+
+@pytest.mark.parametrize("period", ["hour", "day", "month"])
+def test_rounding_down_keeps_the_zone_or_warns(period):
+    table, fields = times("2024-10-26"), {"column": "t", "period": period}
+    keeping = step("dates and texts", periodZone="keep", **fields)
+    assert not warnings_of_both(keeping, table)
+    assert keeping.apply(table)[0]["t"].dtype == table["t"].dtype
+    assert '"t"' in warnings_of_both(step("dates and texts", **fields), table)[0]
+    assert not warnings_of_both(step("dates and texts", periodZone="drop", **fields), table)
+
+
+@pytest.mark.parametrize("other", ["", "2,2024-04-02T00:00:00+02:00\n"])
+@pytest.mark.parametrize("text", ["add_months(t, 1)", "t + 31"])
+def test_calendar_arithmetic_warns_of_a_guessed_zone(read, other, text):
+    table = read(f"id,t\n1,2024-03-01T00:00:00+01:00\n{other}").frame
+    table = formula("id + 1").apply(table)[0]
+    assert '"t"' in formula(text).apply(table)[1][0]
+    table = step("dates and texts", column="t", action="zone", zone=BERLIN).apply(table)[0]
+    result, warnings = formula(text).apply(table)
+    assert (result["result"][0], warnings) == (pd.Timestamp("2024-04-01", tz=BERLIN), [])
+
+
+def test_times_without_a_zone_can_be_given_one():
+    table, fields = times("2024-10-27", None, 2, "150min"), {"column": "t", "action": "zone"}
+    assert "taken as UTC" in warnings_of_both(step("dates and texts", **fields), table)[0]
+    assert not warnings_of_both(step("dates and texts", fromZone="UTC", **fields), table)
+    result, (warning,) = step("dates and texts", fromZone=BERLIN, **fields).apply(table)
+    assert result["t"].dt.strftime("%H:%M").tolist() == ["22:00", "01:30"]
+    assert "repeat or skip" in warning
+
+
+def test_milliseconds_read_as_seconds_get_a_warning():
+    table, fields = pd.DataFrame({"t": [1704067200000]}), {"column": "t", "action": "read"}
+    assert '"t"' in step("dates and texts", order="seconds", **fields).apply(table)[1][0]
+    result, warnings = step("dates and texts", order="milliseconds", **fields).apply(table)
+    assert (result["t"][0], warnings) == (pd.Timestamp("2024-01-01"), [])
+
+
+def test_pivot_orders_a_repeated_hour_by_time():
+    table = times("2024-10-27 01:30", count=6, every="30min")
+    names = step("pivot table", column="t").apply(table)[0].columns
+    assert list(map(pd.Timestamp, names)) == table["t"].tolist()
+
+
+@pytest.mark.parametrize("end", [col("day"), col.date(2024, 1, 31)])
+def test_is_between_warns_where_it_cuts_off_the_last_day(end):
+    table = times("2024-01-31", None, 3).assign(day=datetime.date(2024, 1, 31))
+    node = formula(formula_of(col("t").is_between(col("day"), end)))
+    assert "ends at midnight" in warnings_of_both(node, table)[0]
+    assert not node.apply(table.head(1))[1]
+
+
+@pytest.mark.parametrize(
+    "node",
+    [
+        step("sort rows", by=[{"column": "dock"}]),
+        step("group rows", summaries=[{"function": "max", "column": "dock"}]),
+    ],
+)
+def test_numbers_that_are_ordered_as_text_get_a_warning(node):
+    table = pd.DataFrame({"dock": ["9", "10", "A", "B", "C"]}, dtype="string")
+    assert '"dock" is ordered as text' in warnings_of_both(node, table)[0]
+    assert not warnings_of_both(node, table.tail(4).reset_index(drop=True))
+    assert not warnings_of_both(formula('dock > "A"'), table)
+
+
+def test_the_maximum_of_text_warns_of_lost_zeros():
+    assert "1.10 becomes 1.1" in formula("max(code)").apply({"code": ["8471.30", "1.5"]})[1][0]
+
+
+def test_group_rows_warns_if_it_does_nothing():
+    assert "passes the table on" in warnings_of_both(step("group rows"), times("2024-01-01"))[0]
+
+
+@pytest.mark.parametrize("rule", [{"action": "fill", "value": "0"}, {"action": "down"}])
+def test_filling_can_keep_words(rule):
+    table = pd.DataFrame({"stop": ["10", "20", "HUB"]})
+    assert "overwrites the words" in step("clean table", rules=[rule]).apply(table)[1][-1]
+    result, warnings = step("clean table", rules=[{**rule, "keepWords": True}]).apply(table)
+    assert (result["stop"].tolist(), warnings) == (["10", "20", "HUB"], [])
+
+
+@pytest.mark.parametrize(
+    "cells", [['"101,102"', '"101,102,103"'], ["2024-10-26 00:00-01:00", "2024-10-26 01:00-01:00"]]
+)
+def test_cells_that_may_be_lists_or_ranges_get_a_warning(read, cells):
+    text = "id,Slot\n" + "".join(f"1,{cell}\n" for cell in cells)
+    assert '"Slot"' in read(text).warnings[0]
+    assert not read(text, types={"Slot": "text"}).warnings
+
+
+def test_warnings_about_several_files_spell_the_column_as_they_do(read):
+    assert 'Column "Tariff"' in read("id,Tariff\n1,2\n", "id,Tariff\n1,day\n").warnings[0]
+
+
+def test_a_lazy_frame_is_a_table():
+    assert formula("a + 1").apply(pl.LazyFrame({"a": [1]}))[0]["result"].tolist() == [2]
+
+
+@pytest.mark.parametrize(("keeps", "values"), [(True, [1, 9]), (False, [9])])
+def test_other_partitions_are_kept_or_named(tmp_path, keeps, values):
+    style = Style(partition_by=("day",), keeps_partitions=keeps)
+    for rows in ({"day": [1, 2], "v": [1, 2]}, {"day": [2], "v": [9]}):
+        table = pd.DataFrame(rows)
+        warnings = write_partitions([table], str(tmp_path), style, LocalPublishing(), Options())
+    assert read_table(str(tmp_path), Options()).frame["v"].tolist() == values
+    assert ['removed: "day=1"' in text for text in warnings] == [True] * (not keeps)
 
 
 def test_only_warnings_about_the_same_thing_are_summarized() -> None:

@@ -28,6 +28,8 @@ _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
+INTEGER_TEXT = "[1-9][0-9]*"
+
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
@@ -100,6 +102,25 @@ def zone_warning(names: Iterable[str]) -> str:
     return (
         f"Times with and without a time zone ({quoted(dict.fromkeys(names))}) are compared by "
         'their clock times. If those without one are UTC, set that zone with "dates and text".'
+    )
+
+
+def warn_of_unsure_zone(table: Table, code: str) -> None:
+    """Warn if calendar arithmetic on some times depends on a zone that nobody has chosen."""
+    if table.frame is None or (zone := evaluate(code, {table.name: table.frame}).dt.tz) is None:
+        return
+    names = [name for name in table.frame.columns if table.column(name) in code]
+    times = [name for name in names if table.kind(name) != "number"]
+    is_parsed = "parse_times(" in code and "/" in zone_name(zone)
+    if is_parsed or functions()["is_guessed_zone"](table.frame, zone):
+        reason = f"{zone_name(zone)}, which was guessed from the UTC offsets of the rows"
+    elif zone_name(zone).startswith(("UTC+", "UTC-")):
+        reason = f"the fixed offset {zone_name(zone)}, which has no daylight saving time"
+    else:
+        return
+    table.warn(
+        f"Days and months of {quoted(times) or 'these times'} are calculated in {reason}. Choose "
+        'the time zone with "dates and text" first.'
     )
 
 
@@ -217,7 +238,18 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
         time_values(table, name, kind, field)
     else:
         warn_of_unclear_dates(table, name)
+        cells = column.astype("string")
+        if cells[cells.str.fullmatch(INTEGER_TEXT, na=False)].str.len().nunique() > 1:
+            table.warn(text_order_warning(name))
     return template.format(table.column(name))
+
+
+def text_order_warning(name: str) -> str:
+    """Return the warning about integers of several lengths in a column that is ordered as text."""
+    return (
+        f'Column "{name}" is ordered as text, because most of its cells are not numbers, so "10" '
+        'comes before "9". To order by value, convert it with "clean table".'
+    )
 
 
 def warn_of_unclear_dates(table: Table, name: str) -> None:
@@ -246,6 +278,8 @@ def warn_of_merging(table: Table, name: str, code: str) -> None:
     digits = table.frame[name].astype("string").str.replace(r"\D", "", regex=True)
     if (digits.groupby(values.to_numpy("float64", na_value=float("nan"))).nunique() > 1).any():
         table.warn(f'Column "{name}" is taken as numbers, so text such as 1.1 and 1.10 is equal.')
+    elif table.frame[name].astype("string").str.fullmatch(r"\d+\.\d+0").any():
+        table.warn(f'Column "{name}" is taken as numbers, so text such as 1.10 becomes 1.1.')
 
 
 def _has_suffixes(column: pd.Series[Any]) -> bool:

@@ -15,6 +15,7 @@ import re
 import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from itertools import pairwise
 from typing import Annotated, Any
 
 from pydantic import AfterValidator, ValidationInfo
@@ -24,6 +25,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     looks_like_numbers,
     read_number,
     warn_of_unclear_dates,
+    warn_of_unsure_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
@@ -88,6 +90,8 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
             parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
     if all(part.form == "constant" for part in syntax.parts):
         _warn_of_quoted_names(scope, syntax.parts)
+    if _is_operator(syntax, "and"):
+        _warn_of_cut_days(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
     elif _is_operator(syntax, "between", "beyond"):
@@ -143,19 +147,32 @@ def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
         value, high = scope.alike(value, high)
         value = Value(f"{scope.series(value).within()}.dt.normalize()", "date")
     elif is_date and not high.is_single and scope.table.frame is not None:
-        _warn_of_midnight(scope, value, high)
+        advice = 'set its type to day in "read table". To confirm this, use >= and <='
+        _warn_of_midnight(scope, value, high, "between", advice)
     return operate(scope, "and", [*starts, _compare(scope, "<=" if low else ">", value, high)])
 
 
-def _warn_of_midnight(scope: Scope, value: Value, high: Value) -> None:
+def _warn_of_cut_days(scope: Scope, claims: Sequence[Syntax]) -> None:
+    """Warn where ``a >= b and a <= c``, the formula of ``is_between``, differs from ``between``."""
+    for start, end in pairwise(claims if scope.table.frame is not None else ()):
+        if not (_is_operator(start, ">=") and _is_operator(end, "<=")):
+            continue
+        first, value, high = (value_of(scope, x) for x in (start.parts[0], *end.parts))
+        is_range = first.code == value.code and value.kind == high.kind == "date"
+        if is_range and high.constant is UNDEFINED and _is_day(scope, end.parts[1]):
+            advice = "write a formula with between. To confirm this, put the bound in date(…)"
+            _warn_of_midnight(scope, value, high, "The range", advice)
+
+
+def _warn_of_midnight(scope: Scope, value: Value, high: Value, subject: str, advice: str) -> None:
     """Warn if a bound cuts off its day; it may be a date that a file gave as a timestamp."""
     table = scope.table
     at, end = (f"{scope.series(x).within()}.dt.tz_localize(None)" for x in scope.alike(value, high))
     names = (x for x in getattr(table.frame, "columns", ()) if table.column(x) in high.code)
     table.warn_if(
         f"({at} > {end}) & ({at}.dt.normalize() == {end})",
-        f"between ends at midnight for {quoted(names)}, so later times of that day are outside. To "
-        'include them, set its type to day in "read table". To confirm this, use >= and <=.',
+        f"{subject} ends at midnight for {quoted(names) or 'its last day'}, so later times of that "
+        f"day are outside. To include them, {advice}.",
     )
 
 
@@ -385,6 +402,7 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         span = scope.to("duration", right).code
     elif right.kind != "other":
         if date.has_zone:
+            warn_of_unsure_zone(scope.table, scope.series(date).code)
             days = scope.series(scope.to("number", right)).within() + " * -1.0" * (sign == "-")
             return Value(f"add_days({scope.series(date).code}, {days})", "date", has_zone=True)
         days = scope.to("number", right).code

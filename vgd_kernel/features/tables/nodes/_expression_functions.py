@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     has_lists,
     has_mixed_codes,
     warn_of_merging,
+    warn_of_unsure_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
@@ -242,6 +243,8 @@ def _previous(scope: Scope, arguments: Sequence[Value]) -> Value:
 
 def _add_months(scope: Scope, arguments: Sequence[Value]) -> Value:
     date, months = scope.to("date", arguments[0]), scope.to("number", arguments[1])
+    if date.has_zone:
+        warn_of_unsure_zone(scope.table, scope.series(date).code)
     code = f"add_months({scope.series(date).code}, {scope.series(months).code})"
     return Value(code, "date", has_zone=date.has_zone)
 

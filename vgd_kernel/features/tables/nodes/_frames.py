@@ -48,6 +48,22 @@ def column_types(text: str) -> dict[str, str]:
     return types
 
 
+def to_eager(value: Any) -> Any:
+    """Return the result of a polars LazyFrame, and other values as they are.
+
+    Raises:
+        ExpressionError: Its query fails.
+    """
+    if type(value).__name__ != "LazyFrame":
+        return value
+    from polars.exceptions import PolarsError
+
+    try:
+        return value.collect()
+    except (PolarsError, OSError) as error:
+        raise ExpressionError(f"The incoming LazyFrame failed: {error}") from None
+
+
 def to_frame(value: Any) -> pd.DataFrame:
     """Return a table made of a list of rows, a dict of columns, one row, or CSV text.
 
@@ -56,6 +72,7 @@ def to_frame(value: Any) -> pd.DataFrame:
     """
     import pandas as pd  # heavy: only data nodes load it
 
+    value = to_eager(value)
     try:
         if isinstance(value, pd.DataFrame):
             return value
@@ -92,7 +109,7 @@ def to_table(value: Any) -> pd.DataFrame:
     """Return what `to_frame` does, with the Arrow types that the source has declared."""
     from vgd_kernel.features.tables.nodes._helpers import arrow_columns  # imports pandas
 
-    if not hasattr(value, "to_pandas"):
+    if not hasattr(value := to_eager(value), "to_pandas"):
         return cast("pd.DataFrame", arrow_columns.as_declared(to_frame(value)))
     arrow = value.to_arrow() if hasattr(value, "to_arrow") else value
     is_table = hasattr(arrow, "column_names")

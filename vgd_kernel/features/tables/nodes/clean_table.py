@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import call
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import Table, literal
+from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
@@ -73,6 +73,12 @@ class Cleaning(Item):
     to: Text = Field(default="", title="With", description="Leave empty to clear the cell.")
     decimal: Literal[".", ","] = Field(default=".", title="Number format")
     by: ColumnNames = Field(default=[], title="Group by")
+    keep_words: bool = Field(
+        default=False,
+        alias="keepWords",
+        title="Keep words",
+        description="Leave a column of numbers and words as text.",
+    )
 
     def write(self, table: Table, field: str) -> str:
         """Return the code of the cleaned table; its variable when there is nothing to do.
@@ -107,6 +113,8 @@ class Cleaning(Item):
 
     def needs_numbers(self) -> bool:
         """Return whether the rule treats a word in a numeric column as missing."""
+        if self.keep_words:
+            return False
         if self.action == "fill":
             return read_number(self.value) is not None
         return self.action in (*_FILLS, "incomplete")
@@ -196,7 +204,8 @@ class CleanTable(TableStep):
 
     The **rules** are applied from top to bottom. A rule with no columns selected applies to all
     compatible columns: filling with `0` applies to numeric columns, and filling with `unknown` to
-    text columns. Filling and removing incomplete rows treat a word among numbers as empty.
+    text columns. Filling and removing incomplete rows treat a word among numbers as empty, unless
+    you turn on **Keep words**.
 
     - **Fill** empty cells with a constant, the previous or next value, the average or the median,
       or interpolate them; with **Group by**, only rows of the same group are used
@@ -231,6 +240,7 @@ class CleanTable(TableStep):
                 when={"action": [action for action in _CLEANINGS if action != "blank columns"]},
             ),
             "rules.by": hint(widget="columns", empty="entire table", when={"action": [*_FILLS]}),
+            "rules.keepWords": hint(when={"action": ["fill", "down", "up", "incomplete"]}),
             "rules.value": hint(when={"action": ["fill", "replace"]}),
             "rules.to": hint(when={"action": ["replace"]}),
             "rules.decimal": hint(
@@ -247,6 +257,11 @@ class CleanTable(TableStep):
                 field = f"rules.{at}.columns"
                 names = [n for n in stray_word_columns(table.frame) if n in (rule.columns or [n])]
                 yield table.assign({name: numbers(table, name, field) for name in names})
+                if names and rule.action in ("fill", "down", "up"):
+                    table.warn(
+                        f"Filling converts {quoted(names)} to numbers and overwrites the words. To "
+                        'prevent that, turn on "Keep words" (keepWords).'
+                    )
             yield rule.write(table, f"rules.{at}")
 
 

@@ -4,15 +4,21 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator
-from typing import Literal
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any, Literal
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import has_lists, parsed_dates, texts
+from vgd_kernel.features.tables.nodes._columns import (
+    has_lists,
+    parsed_dates,
+    texts,
+    warn_of_unsure_zone,
+)
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
-from vgd_kernel.features.tables.nodes._expression_values import Scope
+from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -20,6 +26,9 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 Action = Literal[
     "read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length",
@@ -49,7 +58,15 @@ _PARTS = {
 _PERIODS = {"hour": "h", "day": "D", "week": "W", "month": "M", "quarter": "Q", "year": "Y"}
 _METHODS = {"trim": "strip", "length": "len"}
 
-Order = Literal["auto", "day", "month", "seconds", "excel", "format"]
+Order = Literal["auto", "day", "month", "seconds", "milliseconds", "excel", "format"]
+
+_UNITS = {
+    "seconds": 'unit="s"',
+    "milliseconds": 'unit="ms"',
+    "excel": 'unit="D", origin="1899-12-30"',
+}
+
+_FAR_NUMBERS = {"seconds": 4e10, "milliseconds": 4e13, "excel": 5e5}
 
 _SAMPLE_SIZE = 2000
 _TIME = re.compile(r"(,? +|T)\d\d?:\d\d(:\d\d(\.\d+)?)?( ?[AaPp][Mm])?$")
@@ -71,9 +88,9 @@ class DatesAndTexts(TableStep):
     - **Objects**: split into a column per field, such as `item.price`
 
     If a date such as `01/02/2024` is ambiguous, the node asks you to choose the order. Weeks start
-    on Monday. When converting time zones, times without a zone are treated as UTC.
-    Parts and periods are local to the column's zone, and have none themselves. Use the *ISO year*
-    with the week number.
+    on Monday. Times without a zone are in the **Original time zone**, or else in UTC. Parts and
+    periods are local to the column's zone; a period has that zone only if you choose to keep it.
+    Use the *ISO year* with the week number.
 
     **Input**: a table in `payload`. **Output**: the message with the updated table. Text that
     cannot be parsed as a date becomes a missing value, and a warning gives the row.
@@ -127,6 +144,7 @@ class DatesAndTexts(TableStep):
                     "day": "Day first: 31/01/2024",
                     "month": "Month first: 01/31/2024",
                     "seconds": "Seconds since 1970",
+                    "milliseconds": "Milliseconds since 1970",
                     "excel": "Excel serial dates",
                     "format": "Custom format",
                 },
@@ -134,9 +152,14 @@ class DatesAndTexts(TableStep):
             ),
             "part": hint(when={"action": ["part"]}),
             "period": hint(when={"action": ["period"]}),
+            "periodZone": hint(
+                labels={"warn": "Drop it with a warning", "keep": "Keep it", "drop": "Drop it"},
+                when={"action": ["period"]},
+            ),
             "months": hint(when={"action": ["months"]}),
             "format": hint(when={"action": ["read", "write"]}),
             "zone": hint(when={"action": ["zone"]}),
+            "fromZone": hint(when={"action": ["zone"]}),
             "find": hint(when={"action": ["replace"]}, half=True),
             "replacement": hint(when={"action": ["replace"]}, half=True),
             "separator": hint(when={"action": ["split", "rows"]}, half=True),
@@ -153,8 +176,17 @@ class DatesAndTexts(TableStep):
     period: Literal["hour", "day", "week", "month", "quarter", "year"] = Field(
         default="month", title="Period"
     )
+    period_zone: Literal["warn", "keep", "drop"] = Field(
+        default="warn", alias="periodZone", title="Time zone of the period"
+    )
     format: Text = text_field("%Y-%m-%d", title="Format", description="%d.%m.%Y is 31.01.2024.")
     zone: Text = text_field("UTC", title="Time zone", description="For example, Europe/Paris.")
+    from_zone: Text = Field(
+        default="",
+        alias="fromZone",
+        title="Original time zone",
+        description="The zone of times that have none.",
+    )
     find: Text = text_field("", title="Find")
     replacement: Text = text_field("", title="Replace with")
     separator: Text = text_field(
@@ -200,11 +232,21 @@ class DatesAndTexts(TableStep):
             code = f"keep_integers({code})"
         yield table.assign({target: code})
 
+    def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
+        frame, warnings, code = super()._apply(values)
+        if self.action == "zone":
+            functions()["note_zone"](frame, self.zone.strip(), is_guessed=False)
+        elif "parse_times(" in code:
+            zone = getattr(frame[self.to.strip() or self.column].dtype, "tz", None)
+            functions()["note_zone"](frame, zone, is_guessed=True)
+        return frame, warnings, code
+
     def _of_dates(self, scope: Scope) -> str:
         dates = scope.to("date", scope.column(self.column, None))
         if self.action == "part":
             return f"{dates.code}.dt.{_PARTS.get(self.part, self.part)}"
         if self.action == "months":
+            warn_of_unsure_zone(scope.table, dates.code)
             return f"add_months({dates.code}, pd.Series({self.months}, index={scope.table}.index))"
         if self.action == "write":
             if "%" not in self.format:
@@ -214,20 +256,43 @@ class DatesAndTexts(TableStep):
                 )
             return f"{dates.code}.dt.strftime({literal(self.format)})"
         if self.action == "period":
-            if self.period == "hour" and dates.has_zone:
-                scope.table.warn(
-                    f'The hours of column "{self.column}" are local times without a zone, so an '
-                    'hour that the clocks repeat becomes one. To keep the zone, use "resample".'
-                )
-            local = f"{dates.code}.dt.tz_localize(None)"
-            return f"{local}.dt.to_period({literal(_PERIODS[self.period])}).dt.start_time"
-        try:
-            ZoneInfo(self.zone.strip())
-        except (KeyError, ValueError, OSError):
-            seen = f'Unknown time zone "{self.zone}".'
-            raise FieldError(f"{seen} Use a name such as Europe/Paris.", field="zone") from None
-        zoned = dates.code + ("" if dates.has_zone else '.dt.tz_localize("UTC")')
-        return f"{zoned}.dt.tz_convert({literal(self.zone.strip())})"
+            return self._period(scope.table, dates)
+        zone = _zone(self.zone, "zone")
+        return f"{self._zoned(scope.table, dates)}.dt.tz_convert({zone})"
+
+    def _period(self, table: Table, dates: Value) -> str:
+        period = _PERIODS[self.period]
+        if self.period_zone == "keep":
+            if period != "h":
+                warn_of_unsure_zone(table, dates.code)
+            return f"period_start({dates.code}, {literal(period.replace('h', '1h'))})"
+        is_watched = dates.has_zone and self.period_zone == "warn"
+        if is_watched and str(evaluate(dates.code, {table.name: table.frame}).dt.tz) != "UTC":
+            effect = ", so an hour that the clocks repeat becomes one" * (period == "h")
+            table.warn(
+                f'The {self.period}s of column "{self.column}" are local times without a '
+                f'zone{effect}. Set "Time zone of the period" to keep or drop.'
+            )
+        return f"{dates.code}.dt.tz_localize(None).dt.to_period({literal(period)}).dt.start_time"
+
+    def _zoned(self, table: Table, dates: Value) -> str:
+        """Return the code of times with their own zone, or else with the original one."""
+        if dates.has_zone:
+            return dates.code
+        if not self.from_zone.strip():
+            table.warn(
+                f'Column "{self.column}" has no time zone, so its times are taken as UTC. Set '
+                '"Original time zone" to the zone that they are in.'
+            )
+        if (zone := _zone(self.from_zone.strip() or "UTC", "fromZone")) == '"UTC"':
+            return f"{dates.code}.dt.tz_localize({zone})"
+        table.warn_if(
+            f'~{dates.code}.isna() & {dates.code}.dt.tz_localize({zone}, ambiguous="NaT", '
+            'nonexistent="NaT").isna()',
+            f'Column "{self.column}" has times that the clocks in {zone} repeat or skip. They are '
+            "taken as standard time.",
+        )
+        return f"in_zone({dates.code}, {zone})"
 
     def _of_texts(self) -> str:
         match self.action:
@@ -265,10 +330,14 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
     """
     if table.kind(name) == "date":
         return f"pd.to_datetime({table.column(name)})"
-    if order in ("seconds", "excel"):
-        unit = 'unit="s"' if order == "seconds" else 'unit="D", origin="1899-12-30"'
+    if unit := _UNITS.get(order):
         source = f'pd.to_numeric({table.column(name)}, errors="coerce")'
         code = f'pd.to_datetime({source}, {unit}, errors="coerce")'
+        table.warn_if(
+            f"{source}.abs() > {_FAR_NUMBERS[order]}",
+            f'Column "{name}" gives dates more than 1,000 years away, so its numbers may have '
+            'another unit, such as milliseconds. Check "Date format".',
+        )
     else:
         format = format if order == "format" else _guess(table, name, order)
         source = f"{texts(table, name)}.str.strip()"
@@ -277,6 +346,16 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
         code = f"parse_times({source}, {literal(format)})"
     advice = "Choose the date format, or choose another column."
     return parsed_dates(table, name, code, advice, "order")
+
+
+def _zone(name: str, field: str) -> str:
+    """Return the code of a time zone's name."""
+    try:
+        ZoneInfo(name.strip())
+    except (KeyError, ValueError, OSError):
+        seen = f'Unknown time zone "{name}".'
+        raise FieldError(f"{seen} Use a name such as Europe/Paris.", field=field) from None
+    return literal(name.strip())
 
 
 def _unread(table: Table, source: str, format: str) -> int:

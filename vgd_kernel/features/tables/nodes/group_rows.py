@@ -28,6 +28,11 @@ _LABELS = {
     "join": "Join as text",
 }
 
+_UNCHANGED = (
+    "This node has no groups and no aggregations, so it passes the table on unchanged. To count "
+    'all rows, choose the aggregation "Row count".'
+)
+
 SUMMARIES_FORM = {
     "summaries": hint(),
     "summaries.function": hint(labels=_LABELS, half=True),
@@ -63,9 +68,9 @@ class GroupRows(TableStep):
     Rows with the same values in the **Group by** columns form a group. With no columns selected,
     the entire table is one group. Rows with a missing key form their own group, so totals stay
     correct. Aggregations ignore missing values, and a sum of none is 0. With groups but no
-    aggregations, the node counts the rows; with neither, it passes the table on. Quantiles are
-    interpolated, like Excel's PERCENTILE. The correlation is Pearson's. *Join as text* lists a
-    group's values in row order.
+    aggregations, the node counts the rows; with neither, it warns and passes the table on.
+    Quantiles are interpolated, like Excel's PERCENTILE. The correlation is Pearson's. *Join as
+    text* lists a group's values in row order.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group, sorted by key.
     Text in a numeric column is treated as missing, and a warning gives the row. Integer sums above
@@ -99,6 +104,8 @@ class GroupRows(TableStep):
         if aggregations := aggregations_of(self.summaries, keys):
             yield from aggregated(table, keys, aggregations)
             yield groups_in_order(table, keys)
+        else:
+            table.warn(_UNCHANGED)
 
 
 def aggregations_of(figures: Sequence[Figure], keys: Sequence[str]) -> dict[str, Aggregation]:

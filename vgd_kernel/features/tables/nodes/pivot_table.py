@@ -106,9 +106,12 @@ class PivotTable(TableStep):
         (heading,) = table.need([self.column], "column")
         self._check_size(table, rows)
         function = self.function if self.values else "count"
-        is_number = table.kind(heading) == "number"  # these are ordered before they become texts
+        # these are ordered before they become texts
+        is_ordered = table.kind(heading) in ("number", "duration") or (
+            table.frame is not None and hasattr(table.frame[heading].dtype, "tz")
+        )
         key, cell = f"{heading} (heading)", f"{self.values} (cell)"
-        yield table.assign({key: table.column(heading) if is_number else texts(table, heading)})
+        yield table.assign({key: table.column(heading) if is_ordered else texts(table, heading)})
         keys = [*rows, key]
         yield from aggregated(table, keys, {cell: Aggregation(function, self.values, "values")})
         code = f"{table}.groupby({literal(keys)}, dropna=False, observed=True)"
@@ -119,7 +122,7 @@ class PivotTable(TableStep):
             is_count = function in METHODS
             code = f"{code}.unstack(fill_value=0)" if is_count else f"unstack_cells({code})"
         yield f"{code}.rename_axis(columns=None)"
-        if table.frame is not None and not is_number:
+        if table.frame is not None and not is_ordered:
             yield f"sort_headings({table})"
         names = f"spell_cells(pd.Series({table}.columns)).fillna({literal(_NO_HEADING)})"
         yield f"{table}.set_axis(list({names}), axis=1)"

@@ -7,7 +7,8 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import dates
+from vgd_kernel.features.tables.nodes._columns import dates, warn_of_unsure_zone
+from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import METHODS, aggregated
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -25,11 +26,10 @@ _CLOCK_PERIODS = {"second": ("s", 60), "minute": ("min", 60), "hour": ("h", 24)}
 class Resample(TableStep):
     """Aggregates a time series by minute, hour, day, week or month, including empty periods.
 
-    Periods follow the time zone of the **time column** and are labeled with their start, which
-    is a local time without the zone if they are longer than an hour. Weeks start on Monday. Each
-    group gets every period from its first to its last; counts are 0 in **empty periods**. Rows
-    without a time form their own row, so totals stay correct. The aggregations are those of *group
-    rows*.
+    Periods follow the time zone of the **time column** and are labeled with their start in
+    that zone. Weeks start on Monday. Each group gets every period from its first to its last;
+    counts are 0 in **empty periods**. Rows without a time form their own row, so totals stay
+    correct. The aggregations are those of *group rows*.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group and period.
     """
@@ -78,7 +78,10 @@ class Resample(TableStep):
         by = [name for name in table.need(self.by, "by") if name != time]
         keys, start, period = [*by, time], f"{time} (period)", literal(self._frequency())
         aggregations = aggregations_of(self.summaries, keys)
-        yield table.assign({start: f"period_start({dates(table, time, 'column')}, {period})"})
+        times = dates(table, time, "column")
+        if not functions()["is_elapsed_period"](self._frequency()):
+            warn_of_unsure_zone(table, times)
+        yield table.assign({start: f"period_start({times}, {period})"})
         yield from aggregated(table, [*by, start], aggregations)
         yield f"{table}.rename(columns={literal({start: time})})"
         if self.fill != "skip":

@@ -61,7 +61,7 @@ class WriteTable(TableFileNode):
     atomically. In a workbook or an SQLite file, only the named **Sheet or table** is replaced, so
     several nodes can write to one file. **Append** adds the rows below the existing ones, matching
     the columns by name. With **Partition by**, **File** is a local folder of Parquet files, whose
-    partitions are all replaced unless you append.
+    partitions are all replaced unless you append or **Keep other partitions**.
 
     Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get a leading apostrophe,
     which *read table* removes. For Excel to display a CSV file's characters correctly, choose UTF-8
@@ -92,6 +92,7 @@ class WriteTable(TableFileNode):
             "sheet": hint(when={"format": ["", "excel", "sqlite"]}),
             "append": hint(),
             "partitionBy": hint(widget="columns", empty="none"),
+            "keepPartitions": hint(),
             "separator": hint(widget="guessed", labels=SEPARATORS, when=AS_TEXT, half=True),
             "decimal": hint(
                 labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=AS_TEXT, half=True
@@ -138,6 +139,12 @@ class WriteTable(TableFileNode):
         title="Partition by",
         description="Write a folder with a subfolder for each value, such as year=2024.",
     )
+    keep_partitions: bool = Field(
+        default=False,
+        alias="keepPartitions",
+        title="Keep other partitions",
+        description="Replace only the partitions that get new rows.",
+    )
 
     def file_style(self) -> Style:
         """Return its fields as the writer takes them."""
@@ -148,7 +155,18 @@ class WriteTable(TableFileNode):
             text = f'Invalid separator "{self.separator}". Use a single character or "tab".'
             raise TableError(text, field="separator")
         encoding, keys = self.encoding.strip(), tuple(dict.fromkeys(self.partition_by))
-        return Style(self.format, separator, self.decimal, encoding, self.sheet, self.append, keys)
+        if self.keep_partitions and not keys:
+            raise TableError('"Keep other partitions" needs "Partition by".', field="partitionBy")
+        return Style(
+            self.format,
+            separator,
+            self.decimal,
+            encoding,
+            self.sheet,
+            self.append,
+            keys,
+            self.keep_partitions,
+        )
 
     def writes_workbook(self) -> bool:
         return bool(self.path) and self.file_style().of(self.path).format == "excel"

@@ -3,7 +3,7 @@
 import pyarrow as pa
 import pytest
 from pyarrow import feather, parquet
-from typed_tables import STORED_COLUMNS, changed_columns, typed_table
+from typed_tables import STORED_COLUMNS, changed_columns, typed_array, typed_table
 
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -59,10 +59,10 @@ def test_arrow_formats_keep_the_schema(module, seeds, tmp_path):
 def test_a_wire_between_workers_keeps_the_schema(arrow):
     columns = {"map": pa.array([[("k", 1)], None], pa.map_(pa.string(), pa.int64()))}
     for name, (kind, values) in STORED_COLUMNS.items():
-        columns[name] = pa.array([values[0], None], kind)
-        items = pa.array([values[0], values[-1]], kind)
+        columns[name] = typed_array([values[0], None], kind)
+        items = typed_array([values[0], values[-1]], kind)
         columns[f"{name} lists"] = pa.ListArray.from_arrays([0, 1, 2], items)
-    table = pa.table(columns).drop_columns(["size lists", "grade lists", "key lists"])
+    table = pa.table(columns).drop_columns(["size lists", "grade lists"])
     parcel = Packer(id, 10**6, arrow=arrow).pack({"payload": as_objects(from_arrow(table))})
     (msg,) = Unpacker().unpack(join([parcel]), [*map(bytes, parcel[1:])], id)
     copy = to_arrow(as_declared(msg["payload"]))

@@ -159,6 +159,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         may_be_list = rule.decimal == reading.guesses.get("separator") and rule.kind == "number"
         if may_be_list and is_guessed and not (options.decimal or rule.thousands or rule.unit):
             rule.caveat = rule.caveat or _COMMA
+        if is_guessed and column.texts is not None:
+            rule.caveat = rule.caveat or _other_meaning(column.texts, rule, options)
         _report(column.name, typed[column.name], reading)
     reading.notes += starmap(change_note, changed.items())
     _report_misfits(typed, cells, options, reading)
@@ -169,6 +171,24 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if len(values := values - {""}) == 1:
             reading.guesses.setdefault(key, values.pop())
     return typed
+
+
+def _other_meaning(texts: Any, rule: Rule, options: Options) -> str:
+    """Return a caveat if numbers may be lists of codes, or times with offsets may be ranges."""
+    if rule.kind == "number" and rule.thousands == "," and not options.decimal:
+        if count(matches(texts, r"^\s*\d{3}(,\d{3})*\s*$")) == count(matches(texts, r"\d")):
+            return (
+                'was read as numbers, so "101,102" would be 101102, but it may hold lists. Set the '
+                "column type to text or number"
+            )
+    elif any(re.search(r" %H:%M ?%z", format) for format in rule.formats):
+        ranges = texts.filter(matches(texts, r" \d\d?:\d\d ?-\d\d:\d\d"))
+        if len(ranges):
+            return (
+                f"was read as times with UTC offsets, but {quoted(ranges[0])} may be a range of "
+                "times. Set the column type to text or date"
+            )
+    return ""
 
 
 def change_note(change: str, names: list[str]) -> str:

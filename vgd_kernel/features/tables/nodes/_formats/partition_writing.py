@@ -50,23 +50,25 @@ def write_partitions(
         raise TableError("Partitions need a local folder with no other tables, and not a URL.")
     own = replace(style, format=format, appends=False, partition_by=())
     warnings: list[str] = []
+    keeps_others = style.appends or style.keeps_partitions
     try:
         folder.mkdir(parents=True, exist_ok=True)
         tables = filter(_is_table, partition_files(folder, options.guard))
         old = {x for x in tables if is_partitioned(str(x.relative_to(folder)))}
-        for parent in sorted({x.parent.relative_to(folder) for x in old if style.appends}):
+        for parent in sorted({x.parent.relative_to(folder) for x in old if keeps_others}):
             keys = [part.partition("=")[0] for part in parent.parts if "=" in part]
             if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:
-                text = f"The folder is partitioned by {listed(keys)}. Append with these, in order."
+                text = f"The folder is partitioned by {listed(keys)}. Choose these, in order."
                 raise TableError(text, field="partitionBy")
-        models = (x for x in old if style.appends and x.suffix == suffix and format == "parquet")
+        models = (x for x in old if keeps_others and x.suffix == suffix and format == "parquet")
         model = min(models, default=None)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
             targets: dict[Path, Path] = {}
+            is_emptied = False
             for partition, rows in _partitions(batches, style.partition_by, warnings):
-                if rows.empty and (targets or (old and style.appends)):
+                if rows.empty and (targets or (old and keeps_others)):
                     continue
-                if rows.empty and old:
+                if is_emptied := bool(rows.empty and old):
                     warnings.append(
                         f"The table has no rows, so all partitions of {name} were removed."
                     )
@@ -81,6 +83,12 @@ def write_partitions(
                 warnings += _conform(targets[target], model) if model else written
             for target, draft in targets.items():
                 replace_file(draft, target)
+        written_folders = {target.parent for target in targets}
+        others = {x for x in old if x.parent not in written_folders}
+        if keeps_others:
+            old -= others
+        elif not is_emptied:
+            warnings += _removal_warning(folder, others)
         for stale in () if style.appends else old - targets.keys():
             options.guard.check_path(stale, write=True)
             stale.unlink()
@@ -91,6 +99,24 @@ def write_partitions(
     except OSError as error:
         raise TableError(f"Could not write {name}: {error.strerror or error}.") from error
     return list(dict.fromkeys(warnings))
+
+
+def _removal_warning(folder: Path, files: set[Path]) -> Iterator[str]:
+    """Yield a warning that names the partitions of some files, unless they had no rows."""
+    names = {x.parent.relative_to(folder).as_posix() for x in files if _may_have_rows(x)}
+    if names:
+        yield (
+            f"Partitions without new rows were removed: {listed(sorted(names))}. To replace only "
+            'the partitions that you write, turn on "Keep other partitions".'
+        )
+
+
+def _may_have_rows(path: Path) -> bool:
+    from pyarrow import parquet
+
+    with contextlib.suppress(pa.ArrowInvalid):  # another format
+        return NULL not in path.parent.name or bool(parquet.read_metadata(path).num_rows)
+    return True
 
 
 def _conform(draft: Path, model: Path) -> list[str]:

@@ -30,7 +30,11 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, with_string_types
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    from_arrow,
+    note_zone,
+    with_string_types,
+)
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
@@ -141,6 +145,7 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         for name, texts in part.spellings.items():
             spellings.setdefault(_folded(name), []).append(texts)
     guessing = replace(options, types={}, **settled)
+    labels = _labels(parts)
     conflicts = {
         name: remark
         for name, own in spellings.items()
@@ -155,7 +160,8 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
             types: dict[str, Any] = {**options.types, **dict.fromkeys(names, "text")}
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
     for name, reason in conflicts.items():
-        parts[0][1].warnings.append(f"Column {quoted(name)} was read as text: {reason}.")
+        label = quoted(labels.get(name, name))
+        parts[0][1].warnings.append(f"Column {label} was read as text: {reason}.")
 
     def reread(name: str) -> Iterator[Any]:
         for source in (source for source, part in parts if name in part.styles):
@@ -195,8 +201,8 @@ def _mixed_notations(parts: list[Part]) -> Iterator[str]:
     for name, files in notations.items():
         if len(files) > 1:
             yield (
-                f"Column {quoted(name)} was read with {_places(files)}. If that is wrong, set "
-                '"Decimal separator" or "Date order".'
+                f"Column {quoted(_labels(parts).get(name, name))} was read with {_places(files)}. "
+                'If that is wrong, set "Decimal separator" or "Date order".'
             )
 
 
@@ -247,6 +253,9 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.lines = () if frames[1:] else combined.lines
     combined.frame = append_rows(*frames) if frames[1:] else frames[0]
     with_string_types(combined.frame, [part.frame for _, part in parts])
+    parsed = {name for _, part in parts for name, rule in part.rules.items() if rule.formats}
+    for dtype in (dtype for name, dtype in combined.frame.dtypes.items() if name in parsed):
+        note_zone(combined.frame, getattr(dtype, "tz", None), is_guessed=True)
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}
     for at, name in enumerate(options.types):
@@ -284,6 +293,11 @@ def _by_file(remarks: list[tuple[str, list[str]]]) -> list[str]:
 
 def _folded(name: Any) -> str:
     return str(name).casefold()
+
+
+def _labels(parts: list[Part]) -> dict[str, str]:
+    """Return each column name as the first file spells it, by its `_folded` name."""
+    return {_folded(name): name for _, part in reversed(parts) for name in part.frame.columns}
 
 
 def _column_mismatch(source: Source, own: list[str], first: Source, names: list[str]) -> TableError:

@@ -39,7 +39,9 @@ TOTAL = rf"(?i)^\W*{TOTAL_WORD}(?:[ :(].{{0,24}})?$"
 """Matches the label of a total row."""
 
 MEAN = r"(?i)^(?:average|mean|mittelwert|durchschnitt|moyenne):?$"
-DURATION = r"^-?(?:(?:2[5-9]|[3-9]\d|\d{3,}):[0-5]\d:[0-5]\d|\d+ days?,? \+?\d+:\d\d|P-?\d+DT\d)"
+DURATION = (
+    r"^(?:(?:-\d+|2[5-9]|[3-9]\d|\d{3,}):[0-5]\d:[0-5]\d|-?\d+ days?,? \+?\d+:\d\d|-?P-?\d+DT\d)"
+)
 """Matches the start of a duration that cannot be a time of day."""
 
 MONTH = r"^(?:0?[1-9]|1[0-2])\.(?:19|20)\d\d$|^(?:19|20)\d\d\.(?:0[1-9]|1[0-2])$"

@@ -86,6 +86,7 @@ class Style:
     sheet: str = ""
     appends: bool = False
     partition_by: tuple[str, ...] = ()
+    keeps_partitions: bool = False
 
     def of(self, name: str) -> Style:
         """Return the settings with defaults filled in for a file name.
@@ -110,6 +111,7 @@ class Style:
             sheet,
             self.appends,
             self.partition_by,
+            self.keeps_partitions,
         )
 
     def arguments(self) -> dict[str, Any]:

@@ -15,7 +15,10 @@ import pandas as pd
 
 ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
-"""The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats."""
+"""The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats.
+
+It also has the time zones that were guessed from UTC offsets.
+"""
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
 """A NaN that a file had as a value. As in R, only its bits differ from those of an empty cell."""
@@ -82,6 +85,18 @@ def with_string_types(frame: Any, sources: Any) -> Any:
     if notes:
         frame.attrs[STRING_TYPES] = json.dumps({k: x[k] for x in reversed(notes) for k in x})
     return frame
+
+
+def note_zone(frame: Any, zone: Any, *, is_guessed: bool) -> None:
+    """Note whether a time zone of a table was guessed from UTC offsets."""
+    if "/" in str(zone) and is_guessed != is_guessed_zone(frame, zone):
+        notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+        frame.attrs[STRING_TYPES] = json.dumps(notes | {f"zone {zone}": "guessed" * is_guessed})
+
+
+def is_guessed_zone(frame: Any, zone: Any) -> bool:
+    """Return what `note_zone` has noted."""
+    return bool(json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(f"zone {zone}"))
 
 
 def is_empty_text(frame: Any, name: Any) -> bool:
@@ -195,6 +210,24 @@ def noting_types(frame: Any, kinds: dict[str, Any]) -> Any:
     return frame
 
 
+def _with_uuid_bytes(cell: Any) -> Any:
+    if isinstance(cell, dict):
+        return {key: _with_uuid_bytes(item) for key, item in cell.items()}
+    if isinstance(cell, list | np.ndarray):
+        return [_with_uuid_bytes(item) for item in cell]
+    return getattr(cell, "bytes", cell)
+
+
+def _storage_type(kind: Any) -> Any:
+    import pyarrow as pa
+
+    if pa.types.is_struct(kind):
+        return pa.struct([field.with_type(_storage_type(field.type)) for field in kind])
+    if "list" in str(kind).partition("<")[0]:
+        return pa.list_(_storage_type(kind.value_type))
+    return getattr(kind, "storage_type", kind)
+
+
 def as_declared(frame: Any, *sources: Any) -> Any:
     """Undo `as_objects`, of a table or its sources, where the values still fit exactly."""
     notes = [text for each in sources or [frame] if (text := each.attrs.get(ARROW_TYPES))]
@@ -215,8 +248,9 @@ def as_declared(frame: Any, *sources: Any) -> Any:
             elif field.type == pa.date32() and pd.api.types.infer_dtype(cells) == "string":
                 days = np.array([_INFINITE_DAYS.get(cell, cell) for cell in cells], "M8[D]")
                 array = pa.array(days.astype("int32"), mask=np.isnat(days)).view(field.type)
-            elif str(field.type) == "extension<arrow.uuid>":  # Arrow 18 takes only bytes
-                array = pa.array([getattr(cell, "bytes", cell) for cell in cells], field.type)
+            elif "extension<arrow.uuid>" in str(field.type):  # Arrow takes only bytes for these
+                array = pa.array(map(_with_uuid_bytes, cells), _storage_type(field.type))
+                array = array.cast(field.type)
             else:
                 array = pa.array(cells, field.type)
         except (pa.ArrowException, TypeError, ValueError, OverflowError):
@@ -228,4 +262,11 @@ def as_declared(frame: Any, *sources: Any) -> Any:
     return result
 
 
-__all__ = ("as_declared", "as_objects", "held_columns", "with_string_types")
+__all__ = (
+    "as_declared",
+    "as_objects",
+    "held_columns",
+    "is_guessed_zone",
+    "note_zone",
+    "with_string_types",
+)

@@ -118,15 +118,24 @@ def make_dates(years: Any, months: Any, days: Any) -> Any:
 
 
 def period_start(dates: Any, period: str) -> Any:
-    """Round down on the local clock. Periods of up to an hour keep the zone."""
+    """Round down on the local clock, keeping the zone."""
     local = dates.dt.tz_localize(None)
+    if is_elapsed_period(period):
+        return dates - (local - local.dt.floor(period))
     if period[0].isdigit():
-        return (
-            dates - (local - local.dt.floor(period))
-            if period.endswith(("s", "min")) or period == "1h"
-            else local.dt.floor(period)
-        )
-    return local.dt.to_period(period).dt.start_time
+        return first_instants(local.dt.floor(period), dates.dt.tz)
+    return first_instants(local.dt.to_period(period).dt.start_time, dates.dt.tz)
+
+
+def is_elapsed_period(period: str) -> bool:
+    """Return whether a period is at most an hour, and so keeps its length when clocks change."""
+    return period.endswith(("s", "min")) or period == "1h"
+
+
+def first_instants(local: Any, zone: Any) -> Any:
+    """Return when the clocks of a zone first reach some local times."""
+    is_summer = np.ones(len(local), bool)
+    return local.dt.tz_localize(zone, ambiguous=is_summer, nonexistent="shift_forward")
 
 
 def fill_periods(table: Any, keys: list[str], period: str, zeros: Any, carry: bool = False) -> Any:
@@ -140,7 +149,13 @@ def fill_periods(table: Any, keys: list[str], period: str, zeros: Any, carry: bo
     if period[0].isdigit() and (last - first) / pd.Timedelta(period) > 2e7:
         raise too_many
     frequency = {"W": "W-MON", "M": "MS", "Q": "QS", "Y": "YS"}.get(period, period)
-    grid = pd.date_range(first, last, freq=frequency).astype(table[time].dtype)
+    if is_elapsed_period(period):
+        grid = pd.date_range(first, last, freq=frequency)
+    else:
+        bounds = period_start(pd.Series([first, last]).dt.tz_localize(None), period)
+        local = pd.Series(pd.date_range(bounds[0], bounds[1], freq=frequency))
+        grid = pd.DatetimeIndex(first_instants(local, first.tz)).unique()
+    grid = grid.astype(table[time].dtype)
     groups = dated.groupby(by or np.zeros(len(dated)), dropna=False, observed=True, sort=False)
     starts, ends = (grid.searchsorted(groups[time].agg(end)) for end in ("min", "max"))
     if (ends - starts).sum() > 2e7:
@@ -168,6 +183,7 @@ __all__ = (
     "expect_format",
     "fill_periods",
     "in_zone",
+    "is_elapsed_period",
     "make_dates",
     "parse_durations",
     "parse_times",

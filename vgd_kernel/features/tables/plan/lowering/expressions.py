@@ -142,7 +142,7 @@ class Translator:
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
-                self.checks.append(holds_words(self.value(left).name))
+                self.checks.append(holds_words(self.value(left).name, is_ordered=False))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("make_dates"), parts):
@@ -156,7 +156,7 @@ class Translator:
             case ast.Call(ast.Name("integer_divisor"), [column]) if Term(value).dtype.kind == "i":
                 return self.term(column)
             case ast.Call(ast.Name("expect_text"), [column]):
-                self.checks.append(holds_words(value.name))
+                self.checks.append(holds_words(value.name, is_ordered=False))
                 self.is_row_wise = False
                 return self.term(column)
             case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):

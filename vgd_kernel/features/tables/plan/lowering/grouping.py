@@ -41,6 +41,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     refuse_if,
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE
+from vgd_kernel.features.tables.plan.lowering.row_steps import lower_code
 from vgd_kernel.features.tables.plan.lowering.terms import Term
 
 
@@ -163,7 +164,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
     probe, names = source.sample, list(dict.fromkeys(step.by))
     aggregations = aggregations_of(step.summaries, names)
     if not aggregations:
-        return source
+        return lower_code(step, source)
     keys = [cells(probe, name) for name in names]
     parts, merges, columns, sums = [], [], [], []
     for name, aggregation in aggregations.items():

@@ -7,7 +7,11 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 import polars as pl
 
-from vgd_kernel.features.tables.nodes._columns import looks_like_dates
+from vgd_kernel.features.tables.nodes._columns import (
+    INTEGER_TEXT,
+    looks_like_dates,
+    text_order_warning,
+)
 from vgd_kernel.features.tables.nodes._helpers.notation import UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
@@ -34,7 +38,7 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 
-def holds_words(name: str) -> Check:
+def holds_words(name: str, *, is_ordered: bool = True) -> Check:
     """Return a check that the reference does not take a text column for numbers or times."""
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
@@ -42,7 +46,13 @@ def holds_words(name: str) -> Check:
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
-        return table.select(rows=may_be_number(pl.col(name)).sum(), filled=is_filled.sum())
+        is_integer = pl.col(name).str.contains(f"^{INTEGER_TEXT}$")
+        lengths = pl.when(is_integer).then(pl.col(name).str.len_bytes())
+        return table.select(
+            rows=may_be_number(pl.col(name)).sum(),
+            filled=is_filled.sum(),
+            spread=(lengths.max() - lengths.min()).fill_null(0),
+        )
 
     def judge(evidence: Evidence) -> list[str]:
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
@@ -50,7 +60,7 @@ def holds_words(name: str) -> Check:
             values = evidence.fetch(column)[name]
             if (kind := "date" if looks_like_dates(values) else order_kind(values)) != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
-        return []
+        return [text_order_warning(name)] if is_ordered and evidence.counts["spread"] else []
 
     return Check(measure, judge)
 
