@@ -13,6 +13,7 @@ from uuid import UUID
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
 from vgd_kernel.features.sql.results import plain
 from vgd_kernel.features.sql.statements import Script, scalar
+from vgd_kernel.features.tables.nodes._frames import to_eager
 from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.values.table_values import json_losses, native_value
@@ -144,7 +145,7 @@ def is_table(value: Any) -> bool:
     """Return whether a value is a pandas, polars or Arrow table, or a list of objects."""
     if isinstance(value, list):
         return all(isinstance(row, Mapping) for row in value)
-    return hasattr(value, "columns")
+    return hasattr(type(value), "collect_schema") or hasattr(value, "columns")
 
 
 def bind(script: Script, arguments: Any, database: Database) -> Bound:
@@ -259,6 +260,7 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())
     else:
+        table = to_eager(table)
         table = table.to_arrow() if hasattr(table, "to_arrow") else table
         pairs = list(zip(table.column_names, table.columns, strict=True))
     if len({str(name).lower() for name, _ in pairs}) < len(pairs):

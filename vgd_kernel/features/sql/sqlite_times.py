@@ -35,6 +35,10 @@ _COMPARES = re.compile(
 )
 _BY_COLUMN = re.compile(r"\b(?:using|natural|union|except|intersect|with)\b|(?:from|join) \(")
 _COMPUTES = re.compile(r"\b(?:(date|datetime|strftime|substr) \(|current_(date|timestamp)\b)")
+_LOCAL_OFFSET = re.compile(r":[\d.]+[-+](?!00:00)\d\d:\d\d$")
+_ORDERED = re.compile(
+    r"\b(?:(?:min|max) \(|order by(?: (?:(?!select )[^\s()]+ |\( [^()]*\) )*,)?) (?:\S+ \. )?$"
+)
 _ENDS = (",", "from", "where", "returning", "on", "")
 
 
@@ -117,6 +121,7 @@ class Rewriter:
     def rewritten(self, values: Sequence[Any]) -> str:
         """Return the statement with all changes, or "" if it needs none."""
         before = "".join(self._parts)
+        self._order()
         self._compare(values)
         self._shadow_tables()
         self._store()
@@ -157,6 +162,15 @@ class Rewriter:
                 self._wrap(at, "", end - 1, f" AND {a} IN ({b}, {spelled})" * is_known)
             self._wrap(at, "", end - 1, ")")
         return range(at, end)
+
+    def _order(self) -> None:
+        """Collate local times where they are ordered; as text, a repeated hour is out of order."""
+        names = {x.name.lower() for x in self._times if _LOCAL_OFFSET.search(x.time or "")}
+        for at, word in enumerate(self._words if names else ()):
+            is_column = unquoted(word) in names and self._words[at + 1] not in ("(", ".", "collate")
+            if is_column and _ORDERED.search(" ".join([*self._words[:at], ""])):
+                self._wrap(0, "", at, COLLATE)
+                self.names.add(unquoted(word))
 
     def _compare(self, values: Sequence[Any]) -> None:
         """Collate the values and the columns that are compared with another spelling."""

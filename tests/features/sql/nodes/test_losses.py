@@ -4,6 +4,7 @@ from datetime import timedelta
 from decimal import Decimal
 
 import pandas as pd
+import polars as pl
 import pyarrow as pa
 import pytest
 from sql_nodes import Desk, call
@@ -59,6 +60,32 @@ def test_every_way_to_store_a_column_is_checked(sql):
     types = {"t": {"id": "INTEGER", "v": "DATE"}}
     (warning,) = {*losses(Arguments(table, table), sql, Database(engine="duckdb"), types)}
     assert '"v" is stored as DATE, which drops the time of day' in warning
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "SELECT max(at) FROM t",
+        "SELECT at FROM t ORDER BY abs(n), t.at DESC LIMIT 1",
+        "SELECT at FROM t UNION ALL SELECT at FROM t ORDER BY at DESC LIMIT 1",
+        "SELECT first_value(at) OVER (ORDER BY at DESC) FROM t",
+    ],
+)
+def test_sqlite_orders_a_stored_repeated_hour_by_time(stack, sql):
+    script = (
+        "CREATE TABLE t (at TIMESTAMP, n); INSERT INTO t VALUES "
+        f"('2024-10-27T02:45:00+02:00', 1), ('2024-10-27T02:15:00+01:00', 1); {sql}"
+    )
+    table = Desk(stack, engine="sqlite").rows(script, output="dataframe")
+    assert pd.Timestamp(table.iloc[0, 0]) == pd.Timestamp("2024-10-27T01:15Z")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+def test_a_lazy_frame_is_a_table(stack, engine):
+    live = Desk(stack, engine=engine).start("SELECT sum(a) AS s FROM payload")
+    assert call(live, payload=pl.LazyFrame({"a": [1, 2]}))["payload"] == [{"s": 3}]
 
 
 @pytest.mark.integration
