@@ -77,10 +77,12 @@ export interface CodeOptions {
   readonly complete?: (before: string) => Completions | null;
 }
 
+export type TextRange = readonly [start: number, end: number];
+
 export interface CodeEditor {
   setText(text: string): void;
   setLanguage(language: string): void;
   setProblems(problems: readonly CodeProblem[]): void;
-  focus(): void;
+  focus(selection?: TextRange): void;
   destroy(): void;
 }

@@ -73,7 +73,9 @@ export function codeEditor(parent: HTMLElement, options: CodeOptions): CodeEdito
       });
       view.dispatch(setDiagnostics(view.state, diagnostics));
     },
-    focus: () => {
+    focus: selection => {
+      const [anchor, head] = selection?.map(at => Math.min(at, view.state.doc.length)) ?? [];
+      if (anchor !== undefined) view.dispatch({ selection: { anchor, head: head ?? anchor } });
       view.focus();
     },
     destroy: () => {

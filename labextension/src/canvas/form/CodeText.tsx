@@ -1,11 +1,20 @@
 /** A code editor that falls back to a text area while the extras are loading or unavailable. */
 
-import { useEffect, useRef, useState, type JSX, type KeyboardEvent } from 'react';
+import {
+  useEffect,
+  useLayoutEffect,
+  useRef,
+  useState,
+  type JSX,
+  type KeyboardEvent,
+  type MutableRefObject
+} from 'react';
 import { flushSync } from 'react-dom';
 import type { Completions } from '../../model/completion.js';
 import { typedText } from '../../model/entry.js';
 import { useExtras } from '../context.js';
-import type { CodeEditor, CodeProblem, Extras } from '../extras.js';
+import type { CodeEditor, CodeProblem, Extras, TextRange } from '../extras.js';
+import { focusedElement } from '../shadowDom.js';
 import { TextInput } from './inputs.js';
 
 export interface CodeTextProps {
@@ -27,11 +36,33 @@ export interface CodeTextProps {
 
 const NONE: readonly CodeProblem[] = [];
 
+interface StageProps extends CodeTextProps {
+  /** The selection of the plain input, if it had the focus when the editor replaced it. */
+  readonly selection: MutableRefObject<TextRange | undefined>;
+}
+
 export function CodeText(props: CodeTextProps): JSX.Element {
   const { extras } = useExtras();
-  if (extras) return <Rich {...props} extras={extras} />;
+  const selection = useRef<TextRange | undefined>(undefined);
+  return extras ? (
+    <Rich {...props} {...{ extras, selection }} />
+  ) : (
+    <Plain {...props} selection={selection} />
+  );
+}
+
+function Plain(props: StageProps): JSX.Element {
+  const { id = '', text, label, testId, describedBy, onChange, selection } = props;
+  useLayoutEffect(
+    () => () => {
+      const input = focusedElement(document);
+      const isText = input instanceof HTMLTextAreaElement || input instanceof HTMLInputElement;
+      if (isText && input.id === id && input.dataset['testid'] === testId)
+        selection.current = [input.selectionStart ?? 0, input.selectionEnd ?? 0];
+    },
+    [id, testId, selection]
+  );
   if (!props.isLine) return <CodeArea {...props} />;
-  const { id = '', text, label, testId, describedBy, onChange } = props;
   return (
     <TextInput
       {...{ id, testId, describedBy }}
@@ -44,14 +75,15 @@ export function CodeText(props: CodeTextProps): JSX.Element {
   );
 }
 
-function Rich(props: CodeTextProps & { readonly extras: Extras }): JSX.Element {
+function Rich(props: StageProps & { readonly extras: Extras }): JSX.Element {
   const { id, describedBy, testId, text, language, extras, problems = NONE } = props;
   const box = useRef<HTMLDivElement>(null);
   const editor = useRef<CodeEditor | null>(null);
   const latest = useRef(props);
   latest.current = props;
 
-  useEffect(() => {
+  // before the browser handles the next key
+  useLayoutEffect(() => {
     if (!box.current) return;
     const first = latest.current;
     const instance = extras.codeEditor(box.current, {
@@ -70,7 +102,8 @@ function Rich(props: CodeTextProps & { readonly extras: Extras }): JSX.Element {
       complete: before => latest.current.complete?.(before) ?? null
     });
     editor.current = instance;
-    if (first.focused) instance.focus();
+    if (first.focused || first.selection.current) instance.focus(first.selection.current);
+    first.selection.current = undefined;
     return () => {
       instance.destroy();
     };
