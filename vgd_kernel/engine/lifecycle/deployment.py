@@ -53,11 +53,13 @@ class Deployed:
     Attributes:
         stopped: The stopped nodes, most of which were restarted.
         rewired: The nodes that kept running with different wires.
+        warning: What unmodified nodes have lost, if anything.
     """
 
     stopped: tuple[str, ...]
     started: tuple[str, ...]
     rewired: tuple[str, ...]
+    warning: str = ""
 
 
 def with_known(document: FlowDocument, known: Entries) -> FlowDocument:
@@ -336,6 +338,7 @@ class Deployer:
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
         known = set(self._world.plan.problems)
         moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
+        text = ""
         if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
             text = (
                 "Connections close, On Start runs, and timers, variables, previous values and "
@@ -346,7 +349,7 @@ class Deployer:
         deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
         self.report_bad_configs(known)
-        return deployed
+        return replace(deployed, warning=text)
 
     def report_bad_configs(self, known: Collection[Problem] = ()) -> None:
         """Report the nodes left out because of an invalid config, except for known problems."""

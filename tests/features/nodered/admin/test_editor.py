@@ -62,6 +62,16 @@ async def test_a_browser_gets_the_editor_below_the_admin_root(serve):
     assert "admin HTTP API" in (await server.ask("GET", "/my/red", accept="application/json"))[1]
 
 
+@pytest.mark.integration
+async def test_a_deploy_reports_the_unmodified_nodes_that_change_their_engine(serve):
+    server = await serve()
+    timer = {"id": "timer", "type": "function", "z": "t", "func": "return msg", "wires": [[]]}
+    flows = [{"id": "t", "type": "tab"}, timer]
+    assert "warning" not in (await deploy(server, flows))[1]
+    _, answer = await deploy(server, [*flows, timer | {"id": "new", "func": "this"}])
+    assert "change their engine and restart" in answer["warning"]
+
+
 async def test_a_disabled_editor_leaves_the_api(serve):
     server = await serve(serve={"editor": False})
     assert "openEditor" not in (await server.ask("GET", "/", accept="text/html"))[1]

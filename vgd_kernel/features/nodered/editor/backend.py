@@ -161,10 +161,12 @@ class EditorBackend:
             raise RefusedError(f"Unknown deployment type {kind!r}. Use full, flows or nodes.")
         self._runtime.check_revision(rev)
         entries, credentials = from_canvas(self._runtime, flows, secrets)
+        self._runtime.deploy_warning = ""
         await self._runtime.deploy(
             entries, kind=kind, credentials=credentials, revision=rev, respects_file=True
         )
-        return self._flows()
+        warning = self._runtime.deploy_warning
+        return self._flows() | ({"warning": warning} if warning else {})
 
     def _with_secrets(self, entries: Any) -> list[Entry]:
         return self._runtime.credentials.give(entries)

@@ -102,6 +102,7 @@ class Runtime:
         self._flows = HeldFlows([])
         self.state: State = "stop"
         self.run: Run | None = None
+        self.deploy_warning = ""
         self.last_run: Run | None = None
         self.events = RuntimeEvents(self)
         self._files = files
@@ -389,6 +390,7 @@ class Runtime:
                 logger.exception("The deployment failed; restarting all flows")
                 await self._end()
             else:
+                self.deploy_warning = deployed.warning
                 self.events.stopped(deployed.stopped)
                 collector.freeze_deployed(len(deployed.stopped), run.node_count)
         if not muted:

@@ -10,6 +10,8 @@ import { secretsOwner, secretsSet } from '../../../model/secrets.js';
 export interface Deployed {
   readonly flows: readonly Entry[];
   readonly rev: string;
+  /** What the deploy did to nodes that were not modified. */
+  readonly warning?: string;
 }
 
 /** Mirrors `DraftSecrets` in `drafts.py`. */
@@ -59,7 +61,7 @@ export class Draft {
   }
 
   /** Sends the draft. Edits that are made meanwhile remain a draft. */
-  async deploy(send: (draft: JsonObject) => Promise<Deployed>): Promise<void> {
+  async deploy(send: (draft: JsonObject) => Promise<Deployed>): Promise<Deployed> {
     const [sent, secrets] = [this.entries, [...this.secrets]];
     const base = new Map(this.base.flows.map(entry => [entry.id, entry]));
     const isSame = (entry: Entry): boolean =>
@@ -72,6 +74,7 @@ export class Draft {
     for (const [id, each] of secrets) if (this.secrets.get(id) === each) this.secrets.delete(id);
     this.base = { flows: sent, rev: deployed.rev };
     if (!sameJson(sent, deployed.flows)) this.merge(deployed); // the server hides passwords in fields
+    return deployed;
   }
 
   typedSecrets(id: string): Secrets['values'] {

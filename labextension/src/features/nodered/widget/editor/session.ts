@@ -185,8 +185,9 @@ export class EditorSession {
     this.update({ isDeploying: true });
     this.inTurn(async () => {
       try {
-        await draft.deploy(args => this.ask('flows.deploy', { ...args, kind }));
-        live.say('info', 'Deployed.');
+        const { warning } = await draft.deploy(args => this.ask('flows.deploy', { ...args, kind }));
+        if (warning) live.say('warn', `Deployed. ${warning}`);
+        else live.say('info', 'Deployed.');
       } catch (error) {
         await this.explain(error);
       } finally {
