@@ -45,10 +45,17 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
-    """Yield a note for each tab that does not run on the Python engine, and for deployments."""
+    """Yield a note for the engine of each tab with JavaScript, and for deployments."""
     labels = {entry["id"]: entry.get("label") for entry in document}
-    for tab, reason in engines_of(document, registry).reasons.items():
+    islands = engines_of(document, registry)
+    for tab, reason in islands.reasons.items():
         yield engine_note(tab, labels.get(tab), reason)
+    scripts = [e for e in document if e["type"] == "function" and e.get("language") != "python"]
+    tabs = {entry["id"] for entry in document if entry["type"] == "tab"} - islands.reasons.keys()
+    if scripts and not islands.reasons:
+        yield "All JavaScript functions run on the Python engine."
+    elif names := [f'"{labels[tab] or tab}"' for tab in labels if tab in tabs and scripts]:
+        yield f"These tabs run on the Python engine: {', '.join(names)}."
     for warning in deployment_warnings(document, registry):
         yield f"In a deployment: {warning}"
 

@@ -662,7 +662,7 @@ class Run:
         return islands.engines(self._world.plan) if islands.reasons else {}
 
     def function_engines(self) -> dict[str, TabEngine]:
-        """Return the engine and the reason for each function node that Node-RED runs."""
+        """Return the engine and the reason for each function node of a tab in Node-RED."""
         return self._starter.hosts.islands.function_engines(self._world.plan)
 
     def plan_of(self, node_id: str) -> NodePlan | None:

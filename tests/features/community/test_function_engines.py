@@ -39,6 +39,20 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     assert note in capsys.readouterr().out
 
 
+@pytest.mark.parametrize(
+    ("code", "note"),
+    [
+        ("return msg", "All JavaScript functions run on the Python engine."),
+        ("msg.payload = 90n", "uses the BigInt `90n`."),
+        ("const s = []; s.mode = 1", "uses an assignment to `.mode`"),
+    ],
+)
+def test_check_explains_the_choice_of_engine(tmp_path, capsys, code, note):
+    (tmp_path / "a.json").write_text(json.dumps([FUNCTION | {"func": code, "wires": [[]]}]))
+    main(["check", str(tmp_path / "a.json")])
+    assert note in capsys.readouterr().out
+
+
 def test_check_names_what_differs_only_in_a_deployment(tmp_path, capsys):
     entries = [
         {"id": "go", "type": "inject", "wires": [["f"]]},

@@ -101,11 +101,12 @@ class Islands:
         return tabs | {id: TabEngine("node-red", why) for id, why in self.reasons.items()}
 
     def function_engines(self, plan: Plan) -> dict[str, TabEngine]:
-        """Return the engine of each function node that runs in Node-RED, by ID."""
+        """Return the engine of each function node on an island, by ID."""
+        python = TabEngine("python", "Node-RED's runtime runs its tab, but cannot run this node.")
         return {
-            id: TabEngine("node-red", self.reasons[_tab(plan, plan.nodes[id])])
-            for id in self.hosted
-            if plan.nodes[id].builtin_type == "function"
+            id: TabEngine("node-red", self.reasons[tab]) if id in self.hosted else python
+            for id, node in (plan.nodes.items() if self.reasons else ())
+            if node.builtin_type == "function" and (tab := _tab(plan, node)) in self.reasons
         }
 
 

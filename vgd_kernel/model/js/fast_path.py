@@ -36,6 +36,9 @@ _SHARED = Difference(
     "may share an object or buffer, such as between a context and a message",
     "a change to one of them may not reach the other",
 )
+_SHARED_BY_OTHERS = _SHARED._replace(
+    cause="runs beside core nodes that may share an object between a context and a message"
+)
 _CAPTURED = Difference(
     "may use an object later, after sending or storing it", "it misses later changes"
 )
@@ -140,8 +143,10 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         for id, use in functions:
             is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
             is_stale = id in readers and PART in total.changed
-            if is_copied or is_stale or (shared and (id in users or not users)):
+            if is_copied or is_stale or id in users:
                 result.setdefault(id, _SHARED)
+            elif shared and not users:
+                result.setdefault(id, _SHARED_BY_OTHERS)
             elif use.typed and interprets:
                 result.setdefault(id, _INTERPRETED)
     return result

@@ -22,7 +22,7 @@ MESSAGE, PART, KEY = "message", "part", "key:"
 SCALAR: Objects = frozenset()
 
 _TOKEN = re.compile(
-    r"""(?:\s|//[^\n]*|/\*.*?\*/)*+([A-Za-z_$][\w$]*|\.?\d(?:[eE][-+]|[\w.])*(?<!n)(?!\w)"""
+    r"""(?:\s|//[^\n]*|/\*.*?\*/)*+([A-Za-z_$][\w$]*|\.?\d(?:[eE][-+]|[\w.])*"""
     r"""|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|=>|\.\.\.|\?\.(?!\d)|\+\+|--|[=!]==?"""
     r"|(?:\*\*|<<|>>>?|&&|\|\||\?\?|[-+*/%&|^<>])=?|.|\Z)",
     re.DOTALL,
@@ -88,6 +88,8 @@ def _tokens(source: str) -> Iterator[str]:
     at, last, braces = 0, ";", list[str]()
     while (match := _TOKEN.match(source, at)) and (word := match[1]):
         at = match.end()
+        if word[0].isdigit() and word[-1] == "n":
+            raise UnprovenError(word, "the BigInt `{}`")
         is_operand = last in ("return", "case") or not re.search(r"""[\w$)\]}'"`]|\+\+|--""", last)
         if word[0] == "/" and is_operand and (literal := _REGEXP.match(source, match.start(1))):
             word, at = "/regexp/", literal.end()
@@ -182,7 +184,7 @@ class Effects:
         """Set a property, which is an index if it has no name."""
         kinds = {each.partition(" ")[0] for each in objects}
         if name not in ("", "length") and kinds & {"array", "Buffer", "Date"}:
-            raise UnprovenError(name, "the property `{}` of what may be an array, buffer or date")
+            raise UnprovenError(name, "an assignment to `.{}` on a value of uncertain type")
         self.rewritten |= SCALAR if name else objects
         self.changed |= objects
         self._store(objects, value)

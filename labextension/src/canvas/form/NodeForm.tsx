@@ -7,6 +7,7 @@ import { nodeLabel } from '../../model/labels.js';
 import { causesOf } from '../../model/problems.js';
 import type { Suggestion } from '../../model/suggestions.js';
 import { useEditor, useLive } from '../context.js';
+import { EngineNote } from '../EngineBadge.js';
 import { keepIfRefused, unappliedEdits, useDraft } from './drafts.js';
 import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
@@ -212,6 +213,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
             {refused}
           </p>
         ) : null}
+        <EngineNote entry={entry} />
         <FormContext.Provider value={scope}>
           {shown ? (
             <fieldset className="vgd-form-fields" disabled={host.readOnly !== undefined}>

@@ -33,7 +33,7 @@ export function NodeBadges(props: BadgesProps): JSX.Element {
 
 function Engine({ id }: { id: string }): JSX.Element | null {
   const engine = useLive(useServices().live, store => store.engines(), 'engines').get(id);
-  return engine ? (
+  return engine?.name === 'Node-RED' ? (
     <span className="vgd-badge" title={engineText(engine)} data-testid={`engine-${id}`}>
       {engine.name}
     </span>
