@@ -11,6 +11,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from tests.nodes.function.outcomes import outcome, told
+from vgd_kernel import Flow
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.model.services import JavaScriptFactory
@@ -190,3 +191,14 @@ def test_what_does_not_cross_stays_the_same_object() -> None:
     node = Function(id="node", func="msg.payload = 1; return msg;")
     found = asyncio.run(run_node(node, [{"kept": kept}], options=options))
     assert found.outputs[0][0]["kept"] is kept
+
+
+def test_the_clone_that_send_makes_has_no_holes():
+    flow = Flow("holes")
+    sends = "const all = []; all[1] = 1; all.length = 3; node.send({all}); return null"
+    reads = "return {payload: Object.keys(msg.all).join()}"
+    flow.inject(name="in").function(sends).function(reads).debug()
+    with flow.run() as run:
+        run.send("in", {})
+        assert run.wait(60)
+        assert run.values() == ["0,1,2"]

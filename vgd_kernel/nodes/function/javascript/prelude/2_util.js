@@ -1,6 +1,7 @@
 // RED.util and the clock.
 
-function clone(value, seen = new Map()) {
+// The clone of a message, unlike others, has no holes in its arrays, and no named keys but a match's.
+function clone(value, isMessage = false, seen = new Map()) {
   if (value === null || typeof value !== 'object' || value instanceof HostObject) return value;
   value = rawOf(value);
   if (seen.has(value)) return seen.get(value);
@@ -19,15 +20,20 @@ function clone(value, seen = new Map()) {
         ? adopt(new Set())
         : Object.create(Object.getPrototypeOf(value));
   seen.set(value, out);
-  if (isMap(value)) value.forEach((v, k) => out.set(clone(k, seen), clone(v, seen)));
-  else if (isSet(value)) value.forEach(v => out.add(clone(v, seen)));
-  else for (const key of Object.keys(value)) out[key] = clone(value[key], seen);
+  if (isMap(value))
+    value.forEach((v, k) => out.set(clone(k, isMessage, seen), clone(v, isMessage, seen)));
+  else if (isSet(value)) value.forEach(v => out.add(clone(v, isMessage, seen)));
+  else if (isMessage && Array.isArray(value)) {
+    for (let i = 0; i < value.length; i++) out[i] = clone(value[i], isMessage, seen);
+    if (typeof value[0] === 'string' && Object.hasOwn(value, 'index'))
+      Object.assign(out, { index: value.index, input: value.input });
+  } else for (const key of Object.keys(value)) out[key] = clone(value[key], isMessage, seen);
   return out;
 }
 function cloneMessage(msg) {
   if (msg === null || typeof msg !== 'object') return msg;
   const { req, res } = msg;
-  const out = clone(msg);
+  const out = clone(msg, true);
   if (req !== undefined) out.req = req;
   if (res !== undefined) out.res = res;
   return out;

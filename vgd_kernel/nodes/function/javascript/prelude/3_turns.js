@@ -233,7 +233,7 @@ function results(self, token, msgid, msgs, copy, live = false) {
       's',
       token,
       held,
-      !copied ? null : held === list ? JSON.stringify(list) : pack(clone(list))
+      !copied ? null : held === list ? JSON.stringify(list) : pack(clone(list, true))
     );
   }
 }
