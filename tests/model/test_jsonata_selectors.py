@@ -118,7 +118,8 @@ OPERATORS = [
 ]
 VALUES = [
     0, 1, -7, 1 / 3, 0.1 + 0.2, 2**53 + 4, 1e21, 1e-7, 1e308, math.nan, math.inf, None, True, False,
-    "", "a", "7", "😀", "\uffff", "\ud83d", [], [1], {}, {"x": 2}, [{"x": 2}],
+    "", "a", "7", "😀", "\uffff", "\ud83d", [], [1], {}, {"x": 2}, [{"x": 2}], [1 / 3], [math.inf],
+    {"b": 1.5, "7": 2}, [2.0],
 ]  # fmt: skip
 
 
@@ -149,6 +150,7 @@ def test_a_formula_gives_the_result_or_the_error_of_jsonata_js(seed):
         ("n + 1", "3"),
         ("msg.n / 3 & ' ' & msg.room.name", "'0.666666666666667 Küche'"),
         ("n > 1 and room.name != 'hall' ? 'on' : 'off'", "'on'"),
+        ("'in ' & room", """'in {"name":"Küche"}'"""),
         ("room.missing * 2", "UNDEFINED"),
         ("0 * -n", "-0.0"),
         ("raw = copy", "True"),

@@ -13,13 +13,13 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from decimal import ROUND_HALF_UP, Context
-from functools import cache
+from functools import cache, partial
 from itertools import compress
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_rewriting import tokens
-from vgd_kernel.model.js.values import number_text, to_text, whole
+from vgd_kernel.model.js.values import number_text, quick_json, to_text, whole
 from vgd_kernel.model.message import UNDEFINED, Message, clone_value
 
 Evaluate = Callable[..., Any]
@@ -194,6 +194,8 @@ _FORMULA_TOKEN = re.compile(
 )
 _MAX_TOKENS = 200
 _HALF_EMOJI = re.compile("[\ud800-\udfff]")
+_REWRITTEN = re.compile(r"null|[0-9.]{16}|_jsonata_")
+"""Matches JSON that may have Infinity, a number that JSONata rounds, or one of its functions."""
 _LITERALS = {"true": True, "false": False, "null": None}
 _DIGITS = Context(prec=15, rounding=ROUND_HALF_UP)
 _ARITHMETIC: dict[str, Callable[[float, float], float]] = {
@@ -262,9 +264,16 @@ class Formula:
         while _POWERS.get(self._tokens[-1], 0) > power:
             if (sign := self._tokens.pop()) == "?":
                 left = self._conditional(left)
+            elif sign == "&":
+                right = self._expression(_POWERS[sign])
+                left = _operation(sign, self._written(left), self._written(right))
             else:
                 left = _operation(sign, left, self._expression(_POWERS[sign]))
         return left
+
+    def _written(self, term: Callable[..., Any]) -> Term:
+        """Return a term that reads an object as JSON, if it is a path."""
+        return partial(term, convert=_plain_or_json) if term in self._roots else term
 
     def _conditional(self, condition: Term) -> Term:
         then = self._scalar(0)
@@ -297,7 +306,7 @@ class Formula:
         if not is_path or self._is_legacy != word.startswith("msg."):
             raise _UnusualError
 
-        def read(msg: Message) -> Any:
+        def read(msg: Message, convert: Callable[[Any], Any] = _plain) -> Any:
             value: Any = msg
             for key in keys:
                 if type(value) is dict:
@@ -305,7 +314,7 @@ class Formula:
                 else:
                     _plain(value)  # a scalar has no properties
                     return UNDEFINED
-            return _plain(value)
+            return convert(value)
 
         self._roots[read] = keys[0]
         return read
@@ -323,6 +332,11 @@ def _plain(value: Any) -> Any:
     if kind in (bytes, bytearray):
         return bytes(value)
     raise _UnusualError
+
+
+def _plain_or_json(value: Any) -> Any:
+    text = quick_json(value) if type(value) in (dict, list) else None
+    return text if text and not _REWRITTEN.search(text) else _plain(value)
 
 
 def _string(value: Any) -> str:
