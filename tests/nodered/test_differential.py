@@ -149,7 +149,7 @@ def burst_of(seed):
     rng = random.Random(seed)
     steps = [step for racer in rng.choices(RACERS, k=rng.randint(2, 5)) for step in racer]
     seen = "msg.payload, msg.topic, msg.n, msg.v, msg.env, flow.get('n'), flow.get('last')"
-    report = f"this.node.warn('={seed} ' + JSON.stringify([{seen}])); flow.set('busy', undefined);"
+    report = f"this; node.warn('={seed} ' + JSON.stringify([{seen}])); flow.set('busy', undefined);"
     return [*rng.choice(BURSTS), *steps, report], True
 
 
@@ -277,6 +277,7 @@ PATHS = [as_written, untranslated, all_in_node_red, without_nodejs, restarted, d
 def test_a_deployment_keeps_the_order_of_node_reds_runtime(tmp_path, caplog):
     seeds = range(200)
     expected = answers_in(asyncio.run(play(seeds, grammar=burst_of))[0], seeds)
+    assert sum(map(bool, expected.values())) > 0.9 * len(seeds)
     asyncio.run(deployed(seeds, expected, tmp_path, caplog, burst_of))
 
 
