@@ -277,6 +277,17 @@ async def test_a_rate_limit_and_a_trigger_send_clones(make_palette, tmp_path, ke
 
 
 @pytest.mark.asyncio
+async def test_a_python_node_sees_an_object_as_it_is_on_delivery(make_palette):
+    burst = "return [[1, 1, 1].map(payload => ({topic: 'pump', payload}))]"
+    entries = [
+        FUNCTION | {"func": burst, "wires": [["count"]]},
+        FUNCTION | {"id": "count", "func": COUNTS},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert [msg["payload"] for msg in await flow.ask("f")] == [{"n": 3}] * 3
+
+
+@pytest.mark.asyncio
 async def test_a_function_gets_a_new_copy_of_a_json_variable(make_palette):
     env = [{"name": "CFG", "type": "json", "value": '{"n": 0}'}]
     code = "return {payload: ++env.get('CFG').n}"

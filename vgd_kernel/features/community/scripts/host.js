@@ -263,6 +263,7 @@ async function deploy(number, entries, credentials, sources, surroundings) {
 async function stop() {
   contexts.saveChanged(); // in case a node never lets the process end
   await RED.stop();
+  await new Promise(setImmediate); // for what nodes sent while they closed
   contexts.saveAll();
   wires.report();
   border.exitAfterTurn();

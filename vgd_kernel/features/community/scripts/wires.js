@@ -245,6 +245,14 @@ function routeFrom(node, withClones, ids = []) {
   return ids;
 }
 
+/** A Python node gets its copy when Node-RED would deliver, with all changes until then. */
+function pass([hop, receiver]) {
+  const notify = receiver[WIRED].canWait ? border.notifyLater : border.notify;
+  const call = ['pass', hop.node, receiver.id, hop.delivery?.number ?? 0];
+  cross(hop.tracker.node, notify, call, hop.msg, receiver);
+  hop.end();
+}
+
 /** The last step of a wire; false leaves it to Node-RED, as inside a subflow module. */
 function carry({ source, destination, msg }) {
   const wired = destination.node[WIRED];
@@ -255,9 +263,8 @@ function carry({ source, destination, msg }) {
     if (destination.id === firstRunning(source.node, source.port))
       crossWire(source.node, border.notify, call, msg, destination.node);
   } else if (wired.isRemote) {
-    const notify = wired.canWait ? border.notifyLater : border.notify;
-    const call = ['pass', source.id, destination.id, causeNumber()];
-    crossWire(source.node, notify, call, msg, destination.node);
+    const hop = new Hop(source.node[WIRED], msg, cause?.msg && cause.delivery);
+    nextTurn(pass, [hop, destination.node]);
   } else nextTurn(run, new Hop(wired, msg, cause?.msg && cause.delivery));
   return true;
 }
