@@ -782,10 +782,11 @@ class _SharedMethods:
         *, every: int = 1, by: Sequence[str] | None = None,
         summaries: str | Sequence[str | FigureRow] | None = None,
         fill: Literal["empty", "zero", "previous", "skip"] = "empty",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None, **aggregations: Column,
+        period_zone: Literal["warn", "keep", "drop"] = "warn", description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        **aggregations: Column,
     ) -> NodeRef:
         """Aggregates a time series by minute, hour, day, week or month, including empty periods.
 

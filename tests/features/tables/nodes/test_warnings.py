@@ -64,11 +64,18 @@ def read(tmp_path):
 def test_a_resampled_period_starts_at_its_first_instant(zone, start, period, every):
     table = times(pd.Timestamp(start) - pd.Timedelta(days=5), zone, count=1000)
     figures = [{"function": "min", "column": "first"}]
-    node = step("resample", column="t", period=period, every=every, summaries=figures)
+    fields = {"column": "t", "period": period, "every": every, "summaries": figures}
+    node = step("resample", periodZone="keep", **fields)
     result, warnings = node.apply(table.assign(first=table["t"]))
     assert (result["t"].tolist(), warnings) == (result["first_min"].tolist(), [])
     filled = node.apply(result.iloc[[0, -1]].assign(first=0))[0]
     assert filled["t"].equals(result["t"])
+
+
+@pytest.mark.parametrize(("choice", "count"), [("warn", 1), ("drop", 0)])
+def test_resampled_days_are_local_times_unless_the_zone_is_kept(choice, count):
+    result, warnings = step("resample", column="t", periodZone=choice).apply(times("2024-10-26"))
+    assert (result["t"][0], len(warnings)) == (pd.Timestamp("2024-10-26"), count)
 
 
 @pytest.mark.parametrize("period", ["hour", "day", "month"])

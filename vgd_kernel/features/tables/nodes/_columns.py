@@ -124,6 +124,17 @@ def warn_of_unsure_zone(table: Table, code: str) -> None:
     )
 
 
+def without_zone(table: Table, code: str, subject: str, effect: str, *, warns: bool) -> str:
+    """Return the code of local times, optionally with a warning if that loses their zone."""
+    is_checked = warns and table.frame is not None
+    if is_checked and str(evaluate(code, {table.name: table.frame}).dt.tz or "UTC") != "UTC":
+        table.warn(
+            f"{subject} are local times without a zone{effect}. Set "
+            '"Time zone of the period" (periodZone) to keep or drop.'
+        )
+    return f"{code}.dt.tz_localize(None)"
+
+
 def is_arrow_decimal(table: Table, name: str) -> bool:
     """Return whether a column has Arrow's decimal type of up to 38 digits."""
     return table.frame is not None and table.frame[name].dtype.name.startswith("decimal128")

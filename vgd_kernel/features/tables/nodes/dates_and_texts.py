@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     parsed_dates,
     texts,
     warn_of_unsure_zone,
+    without_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
@@ -266,14 +267,11 @@ class DatesAndTexts(TableStep):
             if period != "h":
                 warn_of_unsure_zone(table, dates.code)
             return f"period_start({dates.code}, {literal(period.replace('h', '1h'))})"
-        is_watched = dates.has_zone and self.period_zone == "warn"
-        if is_watched and str(evaluate(dates.code, {table.name: table.frame}).dt.tz) != "UTC":
-            effect = ", so an hour that the clocks repeat becomes one" * (period == "h")
-            table.warn(
-                f'The {self.period}s of column "{self.column}" are local times without a '
-                f'zone{effect}. Set "Time zone of the period" to keep or drop.'
-            )
-        return f"{dates.code}.dt.tz_localize(None).dt.to_period({literal(period)}).dt.start_time"
+        subject = f'The {self.period}s of column "{self.column}"'
+        effect = ", so an hour that the clocks repeat becomes one" * (period == "h")
+        warns = dates.has_zone and self.period_zone == "warn"
+        local = without_zone(table, dates.code, subject, effect, warns=warns)
+        return f"{local}.dt.to_period({literal(period)}).dt.start_time"
 
     def _zoned(self, table: Table, dates: Value) -> str:
         """Return the code of times with their own zone, or else with the original one."""

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import dates, warn_of_unsure_zone
+from vgd_kernel.features.tables.nodes._columns import dates, warn_of_unsure_zone, without_zone
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import METHODS, aggregated
@@ -26,10 +26,11 @@ _CLOCK_PERIODS = {"second": ("s", 60), "minute": ("min", 60), "hour": ("h", 24)}
 class Resample(TableStep):
     """Aggregates a time series by minute, hour, day, week or month, including empty periods.
 
-    Periods follow the time zone of the **time column** and are labeled with their start in
-    that zone. Weeks start on Monday. Each group gets every period from its first to its last;
-    counts are 0 in **empty periods**. Rows without a time form their own row, so totals stay
-    correct. The aggregations are those of *group rows*.
+    Periods follow the time zone of the **time column** and are labeled with their start. Periods
+    above an hour lose the zone, with a warning, unless you choose to keep it. Weeks start on
+    Monday. Each group gets every period from its first to its last; counts are 0 in **empty
+    periods**. Rows without a time form their own row, so totals stay correct. The aggregations are
+    those of *group rows*.
 
     **Input**: a table in `payload`. **Output**: the message with one row per group and period.
     """
@@ -44,6 +45,9 @@ class Resample(TableStep):
             "column": hint(widget="column"),
             "period": hint(half=True),
             "every": hint(half=True),
+            "periodZone": hint(
+                labels={"warn": "Keep it up to an hour", "keep": "Keep it", "drop": "Drop it"}
+            ),
             "by": hint(widget="columns", empty="entire table"),
             **SUMMARIES_FORM,
             "fill": hint(
@@ -69,6 +73,9 @@ class Resample(TableStep):
     fill: Literal["empty", "zero", "previous", "skip"] = Field(
         default="empty", title="Empty periods"
     )
+    period_zone: Literal["warn", "keep", "drop"] = Field(
+        default="warn", alias="periodZone", title="Time zone of the period"
+    )
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the groups, and then those with the missing periods."""
@@ -78,10 +85,7 @@ class Resample(TableStep):
         by = [name for name in table.need(self.by, "by") if name != time]
         keys, start, period = [*by, time], f"{time} (period)", literal(self._frequency())
         aggregations = aggregations_of(self.summaries, keys)
-        times = dates(table, time, "column")
-        if not functions()["is_elapsed_period"](self._frequency()):
-            warn_of_unsure_zone(table, times)
-        yield table.assign({start: f"period_start({times}, {period})"})
+        yield table.assign({start: f"period_start({self._times(table, time)}, {period})"})
         yield from aggregated(table, [*by, start], aggregations)
         yield f"{table}.rename(columns={literal({start: time})})"
         if self.fill != "skip":
@@ -94,6 +98,17 @@ class Resample(TableStep):
             carry = ", carry=True" * (self.fill == "previous")
             yield f"fill_periods({table}, {literal(keys)}, {period}, {literal(zeros)}{carry})"
         yield groups_in_order(table, keys)
+
+    def _times(self, table: Table, name: str) -> str:
+        """Return the code of the times, with their zone if the periods keep it."""
+        times = dates(table, name, "column")
+        is_long = not functions()["is_elapsed_period"](self._frequency())
+        if is_long:
+            warn_of_unsure_zone(table, times)
+        if self.period_zone == "keep" or (self.period_zone == "warn" and not is_long):
+            return times
+        subject = f'The periods of column "{name}"'
+        return without_zone(table, times, subject, "", warns=self.period_zone == "warn")
 
     def _frequency(self) -> str:
         unit, limit = _CLOCK_PERIODS.get(self.period, ("", 1))
