@@ -3,7 +3,9 @@
 import doctest
 import math
 import random
+from decimal import Decimal
 
+import numpy as np
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
@@ -154,9 +156,11 @@ def test_a_formula_gives_the_result_or_the_error_of_jsonata_js(seed):
         ("room.missing * 2", "UNDEFINED"),
         ("0 * -n", "-0.0"),
         ("raw = copy", "True"),
+        ("count * price", "4.5"),
     ],
 )
 def test_a_formula_of_ordinary_values_needs_no_library(expression, expected):
     evaluate = jsonata_selectors.Formula(expression).evaluator(pytest.fail)
     msg = {"n": 2, "room": {"name": "Küche"}, "raw": b"a", "copy": bytearray(b"a")}
+    msg |= {"count": np.int64(3), "price": Decimal("1.50")}
     assert repr(evaluate(msg)) == expected

@@ -36,7 +36,13 @@ from vgd_kernel.model.js.jsonata_rewriting import (
     with_patterns,
     wrong_range,
 )
-from vgd_kernel.model.js.jsonata_selectors import LEGACY, Evaluate, Formula, compile_selector
+from vgd_kernel.model.js.jsonata_selectors import (
+    LEGACY,
+    Evaluate,
+    Formula,
+    compile_selector,
+    fits_float,
+)
 from vgd_kernel.model.js.kinds import ArrayValue
 from vgd_kernel.model.js.libraries import Moment, MomentLibrary
 from vgd_kernel.model.js.values import to_json_text
@@ -431,7 +437,7 @@ class Stash:
         if value is UNDEFINED and self._keeps_undefined:
             return value
         if not isinstance(value, (Mapping, list, tuple)) or id(value) in self._around:
-            if isinstance(value, Decimal) and _fits_float(value):
+            if isinstance(value, Decimal) and fits_float(value):
                 return float(value)  # as jsonatapy reads it
             if isinstance(own := native_value(value), (int, float)) and value.dtype.kind != "m":
                 return self._hidden(own)
@@ -481,10 +487,6 @@ class Stash:
                 return self.values[int(value[_MARK])]
             return {key: self.show(item) for key, item in value.items()}
         return [self.show(item) for item in value] if isinstance(value, list) else value
-
-
-def _fits_float(number: Decimal) -> bool:
-    return number.is_finite() and Decimal(repr(float(number))) == number
 
 
 def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:

@@ -12,7 +12,7 @@ import operator
 import re
 from collections.abc import Callable
 from contextlib import suppress
-from decimal import ROUND_HALF_UP, Context
+from decimal import ROUND_HALF_UP, Context, Decimal
 from functools import cache, partial
 from itertools import compress
 from typing import Any
@@ -21,6 +21,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.jsonata_rewriting import tokens
 from vgd_kernel.model.js.values import number_text, quick_json, to_text, whole
 from vgd_kernel.model.message import UNDEFINED, Message, clone_value
+from vgd_kernel.model.values.table_values import native_value
 
 Evaluate = Callable[..., Any]
 """``evaluate(msg, bindings=None)``; raises ExpressionError."""
@@ -331,7 +332,16 @@ def _plain(value: Any) -> Any:
         return value
     if kind in (bytes, bytearray):
         return bytes(value)
+    if kind is Decimal and fits_float(value):
+        return float(value)
+    own = native_value(value)  # of a NumPy scalar
+    if own is not value and type(own) in (bool, int, float) and value.dtype.kind != "m":
+        return _plain(own)
     raise _UnusualError
+
+
+def fits_float(number: Decimal) -> bool:
+    return number.is_finite() and Decimal(repr(float(number))) == number
 
 
 def _plain_or_json(value: Any) -> Any:
