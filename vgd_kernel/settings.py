@@ -182,7 +182,7 @@ def server_state_dir() -> Path | None:
 
 
 def _server_values(folder: Path, environment: Mapping[str, str]) -> dict[str, Any]:
-    """Return what is set in a folder, with paths that mean the same in any working directory."""
+    """Return a folder's settings, with relative paths resolved against that folder."""
 
     def anchored(key: str, value: Any) -> Any:
         match key, value:

@@ -216,7 +216,7 @@ class BaseFlow(FlowDocument):
         return self.source_file() or notebook_elsewhere()
 
     def _secret_owners(self) -> list[tuple[Path, str]]:
-        """Return what the secret store knows the flow as: its file, and its notebook and name."""
+        """Return the flow's owner keys in the secret store: its file, and its notebook and name."""
         file, notebook = self.source_file(), this_notebook()
         in_code = (notebook.file or notebook.folder) if notebook else Path.cwd(), self.name
         return [(file, ""), in_code] if file else [in_code]
@@ -246,7 +246,7 @@ class BaseFlow(FlowDocument):
         return FlowVariables(self)
 
     def _with_snapshots(self, *, required: bool = False) -> FlowDocument:
-        """Return the flow as it can leave the notebook; see `FlowVariables.with_snapshots`.
+        """Return the flow for use outside the notebook; see `FlowVariables.with_snapshots`.
 
         Nodes that were drawn or renamed have the IDs that running the cells again gives them.
         """

@@ -1,4 +1,4 @@
-"""The base class of live runs and deployments, which both answer canvas requests.
+"""The base class of live runs and deployments: lists and answers questions that wait for a user.
 
 Features add methods to both in ``notebook/run_methods.py``.
 """

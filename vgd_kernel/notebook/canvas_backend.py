@@ -71,7 +71,7 @@ class RemoteRun(Questions, ABC):
 
     @abstractmethod
     def come_back(self) -> None:
-        """Show it again, after a run in the kernel."""
+        """Show the remote run again after a run in the kernel."""
 
     @abstractmethod
     def close(self) -> None:
@@ -286,7 +286,7 @@ class CanvasBackend:
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
 
     def _has_run(self, run: LiveRun, nodes: Iterable[str]) -> bool:
-        """Return whether an automatic update has these nodes as they are now; it need not end."""
+        """Return whether a run, finished or not, is an update with these nodes as they are now."""
         return run is self._update_run and all(
             id in run.document and run.document.entry(id) == self.flow.entry(id) for id in nodes
         )

@@ -1,4 +1,4 @@
-"""Detects whether a flow was edited since it was started, deployed or scheduled as a job."""
+"""Detects whether a flow differs from its run, jobs or deployments, and updates the latter two."""
 
 from __future__ import annotations
 
@@ -88,11 +88,11 @@ class Modifications:
         return bool(self._ids)
 
     def reset(self) -> None:
-        """Take the flow as it is now for the version that runs."""
+        """Treat the current flow as the version that runs."""
         self._running, self._ids = self._flow.by_id(), set[str]()
 
     def note(self, change: Change) -> bool:
-        """Take in a change of the flow, and return whether the answer has changed."""
+        """Record a change of the flow, and return whether the modified state has flipped."""
         id, was_modified = change.id, bool(self)
         entry = self._flow.entry(id) if id in self._flow else {}
         old, new = (
@@ -104,7 +104,7 @@ class Modifications:
 
 
 class Copies:
-    """Answers a canvas's requests about the copies of its flow.
+    """Handles the ``copies.*`` requests: lists, compares and updates jobs and deployments.
 
     Attributes:
         finders: A function for each kind of copy, which features add. They may block.

@@ -45,7 +45,7 @@ _PLAIN = (type(None), bool, int, str)
 
 
 def with_live_defaults(source: str, function: FunctionType) -> str:
-    """Return source in which a default is its value if its variable has changed since.
+    """Inline each parameter default in the source whose variable has changed since the ``def``.
 
     Raises:
         ValueError: That value has no literal form. The message is the parameter's name.
@@ -72,7 +72,7 @@ def with_live_defaults(source: str, function: FunctionType) -> str:
 
 
 def _differs(code: ast.expr, value: Any, function: FunctionType) -> bool:
-    """Return whether an expression without calls now has another value, or none."""
+    """Return whether an expression without calls no longer evaluates to ``value``."""
     kinds = {type(each) for each in ast.walk(code)}
     if ast.Name not in kinds or kinds & {ast.Call, ast.Lambda, ast.NamedExpr}:
         return False
@@ -87,7 +87,7 @@ def _differs(code: ast.expr, value: Any, function: FunctionType) -> bool:
 
 
 def later_assignments(source: str, value: Any) -> Iterator[tuple[str, Any]]:
-    """Yield the plain attributes that the source does not give, with their values."""
+    """Yield the literal attributes that were set or changed after a definition, with values."""
     definition = parse_python(source).body[0]
     if type(value) not in (type, FunctionType):
         return

@@ -1,4 +1,4 @@
-"""Finishes the flows of a scheduled notebook after its last cell.
+"""Waits for the flows of a scheduled notebook after its last cell, and reports their failures.
 
 ``flow.run()`` returns at once and raises no node's error. Without this, the kernel would exit in
 the middle of a flow, and the job would succeed whatever the nodes did.

@@ -303,7 +303,7 @@ def _add(flow: Flow, type: str, arguments: dict[str, Any], sources: list[NodeRef
 def _resolve(
     flow: Flow, signature: Signature, arguments: dict[str, Any], sources: list[NodeRef]
 ) -> None:
-    """Replace the arguments that are config values or functions, and note further sources."""
+    """Replace config and function arguments in place, and add sender arguments to ``sources``."""
     for name, value in list(arguments.items()):
         for node in value if isinstance(value, list | tuple) else [value]:
             if isinstance(node, NodeId) and getattr(node, "flow", flow) is not flow:

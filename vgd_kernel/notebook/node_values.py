@@ -25,7 +25,7 @@ _KEEP_ALL = "Run the flow again with flow.run(keep_data=True)."
 
 
 def meant(document: FlowDocument, node: Any) -> Any:
-    """Return the ID of the node with a name, if another's automatic ID hides it; else ``node``."""
+    """Prefer the node with this name to an unnamed one with it as automatic ID; else ``node``."""
     entry = document.entry(node) if isinstance(node, str) and node in document else None
     if entry is None or entry.get("name") or node != entry["type"].replace(" ", "-"):
         return node
@@ -57,7 +57,7 @@ def running_id(document: FlowDocument, node: str) -> str:
 
 
 def name_in_errors(document: FlowDocument, node: str) -> str:
-    """Return the label of a node that is named by its ID; any other spelling stays."""
+    """Return a node's label if ``node`` is its ID, or else ``node`` unchanged."""
     node = meant(document, node)
     return entry_name(document.entry(node)) if node in document else node
 
@@ -74,7 +74,7 @@ def path_of(document: FlowDocument, id: str) -> str:
 
 
 def _paths(document: FlowDocument) -> dict[str, tuple[str, ...]]:
-    """Return, by id in a run, the ids of the instances around each node, and its own."""
+    """Map each node's ID in a run to the IDs of its enclosing subflow instances and its own."""
     inside: dict[str, list[str]] = {e["id"]: [] for e in document if e["type"] == "subflow"}
     ahead: list[tuple[str, ...]] = []
     for entry in document:
@@ -182,7 +182,7 @@ def own_copy(message: RetainedMessage) -> Message:
 def cell_code(
     document: FlowDocument, data: NodeData, id: str, message: RetainedMessage, names: Container[str]
 ) -> tuple[str, str]:
-    """Return a variable that is not among ``names``, and the method call that gives a message.
+    """Return a variable name not in ``names``, and the code of a call that returns a message.
 
     Raises:
         FlowError: The message is neither an input nor an output.

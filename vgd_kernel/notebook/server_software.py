@@ -59,7 +59,7 @@ def check_server(client: Client, entries: Sequence[Entry], backend: CanvasBacken
 
 
 def _modules(entries: Sequence[Entry]) -> list[str]:
-    """Return the top-level modules that a flow takes from the environment in which it runs."""
+    """Return the top-level modules that a flow imports from its Python environment."""
     names: set[str] = set()
     has_own_packages = bool(declarations(entries))
     for entry in entries:

@@ -38,7 +38,7 @@ _BY_CELL: dict[tuple[str, str], Continuation] = {}
 
 
 class Continuation:
-    """Remembers the last run of a whole flow, and since when its notebooks' runs are current."""
+    """Tracks the last full run of a flow, so that the next run can continue it if unfinished."""
 
     def __init__(self, flow: Flow) -> None:
         self._flow = flow
@@ -60,7 +60,7 @@ class Continuation:
             _BY_CELL[self._key] = self
 
     def run(self, *, is_full: bool) -> None:
-        """Run the flow; unless the run is full, steps reuse their work of an unfinished run."""
+        """Run the flow. Unless ``is_full``, steps reuse their results from an unfinished run."""
         latest = _BY_CELL.get(self._key, self)
         if self._last or latest._flow._cell == self._flow._cell:  # it is another flow of the name
             latest = self

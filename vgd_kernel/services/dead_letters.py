@@ -39,7 +39,7 @@ def dead_letter(node: str, author: str, error: str | BaseException, msg: Message
 
 
 def _packed(parcel: Parcel) -> Json:
-    """Return the key for `completed`, unless the parcel is too large or has a secret."""
+    """Return the ``parcel`` field for `completed`, unless it is too large or has a secret."""
     if size([parcel]) > MAX_BYTES:
         return {}
     text = b"".join(parcel).decode(errors="replace")

@@ -100,7 +100,7 @@ _OTHER_SCRIPTS = (
 
 
 def _fit(sample: bytes, encoding: str) -> float:
-    """Return how well the characters beyond ASCII suit the set's languages, up to 1."""
+    """Score how well the non-ASCII characters match an encoding's languages; 1 is best."""
     try:
         text = sample.decode(encoding)
     except UnicodeDecodeError:

@@ -303,7 +303,7 @@ def anonymous_file(name: str, folder: Path) -> int:
 
 
 def own_temporary_file(name: str) -> Path:
-    """Return a path that all processes of this user agree on."""
+    """Return a temporary file path that is the same for all processes of this user."""
     import tempfile
 
     suffix = f"-{os.getuid()}" if hasattr(os, "getuid") else ""  # else the folder is the user's

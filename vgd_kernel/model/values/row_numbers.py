@@ -16,7 +16,7 @@ _jumps: dict[tuple[str, str], Jumps] = {}
 
 
 def jumps_in(lines: Sequence[int]) -> Jumps:
-    """Return the short form of the lines of all rows.
+    """Compress the rows' line numbers to `Jumps`, which omit consecutive lines.
 
     >>> jumps_in([2, 3, 5, 6])
     [(0, 2), (2, 5)]
@@ -34,7 +34,7 @@ def row_number(index: int, jumps: Jumps) -> int:
 
 
 def note_jumps(node: str, msg: Mapping[str, Any], jumps: Jumps) -> None:
-    """Record the lines of the table that a node sends; empty if it has none."""
+    """Record the line numbers of the table that a node sends; ``jumps`` may be empty."""
     key = node, str(msg.get("_msgid"))
     _jumps.pop(key, None)
     if jumps:
@@ -45,5 +45,5 @@ def note_jumps(node: str, msg: Mapping[str, Any], jumps: Jumps) -> None:
 
 
 def jumps_of(node: str, msg: Mapping[str, Any]) -> Jumps:
-    """Return the lines of a table that a node has sent recently."""
+    """Return the line numbers, as `Jumps`, of a table that a node has sent recently."""
     return _jumps.get((node, str(msg.get("_msgid"))), ())

@@ -107,7 +107,7 @@ def with_null_numbers(data: Any) -> Any:
 
 
 def key_text(key: Any, *taken: dict[Any, Any]) -> str:
-    """Return the text of a key that is no string, with its type if that text is taken."""
+    """Convert a dict key to a string, and append its type if that string is already a key."""
     name = str(key)
     while any(name in keys for keys in taken):
         name += f" ({type(key).__name__})"

@@ -244,7 +244,7 @@ def constant_input(value: Any, type: str) -> Any:
 
 
 def compile_target(value: str, type: Target, ctx: Context) -> Put:
-    """Return the closure that puts a value at a path of the message, flow or global context.
+    """Return a setter for a path in the message, flow context or global context.
 
     The closure of a wrong path raises a ThrownError.
     """

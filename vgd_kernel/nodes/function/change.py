@@ -311,7 +311,7 @@ def constant_of(rule: ChangeRule) -> tuple[str, str | float] | None:
 
 
 def _value(value: Any, kind: str, ctx: Context) -> Evaluate:
-    """Return the closure of a rule's value; the environment is read once, at start."""
+    """Return a getter for a rule's value; the environment is read once, at start."""
     if kind in _READ_LATER:
         return compile_input("" if value is None else value, kind, ctx)
     if kind in ("json", "bin"):

@@ -412,12 +412,12 @@ def previous_value(ctx: Context) -> Any:
 
 
 def keep_previous(ctx: Context, value: Any) -> None:
-    """Note the value of this message for the next one."""
+    """Save this message's value for comparison with the next one."""
     ctx.state["previous"] = [] if value is UNDEFINED else [value]
 
 
 def _operand(value: Any, kind: str, ctx: Context) -> Evaluate:
-    """Return the closure of one side of a rule; a missing parent makes it undefined."""
+    """Return a getter for one side of a rule; a missing parent yields undefined."""
     if kind == "prev":
         return lambda msg: previous_value(ctx)
     if kind in ("json", "null"):
@@ -454,7 +454,7 @@ def compile_tests(rules: Iterable[SwitchRule], ctx: Context) -> list[Test]:
 
 
 def _with_long_integers(test: Test, rule: SwitchRule) -> Test:
-    """Let an exact ID equal the rule that spells it, although the rule's number is rounded."""
+    """Wrap a test so that a long integer matches the rule's rounded version of the same digits."""
     texts = {text for text in map(str, (rule.v, rule.v2)) if _LONG_INTEGER.fullmatch(text)}
     if not texts or rule.t not in ("eq", "neq", "lt", "lte", "gt", "gte", "btwn"):
         return test
@@ -803,7 +803,7 @@ class Sequences:
         self._give_up_when_full(msg)
 
     def _send_renumbered(self, routed: list[list[Any]], ports: int) -> None:
-        """Send a whole sequence; a rule that was not tried counts as Node-RED counts it."""
+        """Send a sequence, renumbered per output. As in Node-RED, untried rules are counted."""
         rows = [[*row, *[UNDEFINED] * (ports - len(row))][:ports] for row in routed]
         counts = [sum(row[port] is not None for row in rows) for port in range(ports)]
         ids = [self._ctx.new_id() for _ in range(ports)]

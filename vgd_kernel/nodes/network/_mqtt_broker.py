@@ -149,7 +149,7 @@ class Broker:
             self._status_timer = self._ctx.after(0.001, self._refresh_status)
 
     def add_source(self, ctx: Context, topic: str) -> None:
-        """Report for a registered node whether messages can reach it; the topic may be empty."""
+        """Register a node's topic, which may be empty, and report if messages can reach it."""
         self._sources[ctx.id] = ctx, topic
         self._report()
 
@@ -606,7 +606,7 @@ SAVE_EVERY = 4096
 
 
 class DeliveryIds:
-    """Numbers the messages of one session; its position is in the broker node's state."""
+    """Assigns IDs to a session's messages. The counter is saved in the broker node's state."""
 
     def __init__(self, state: MutableMapping[str, Any]) -> None:
         self._state = state

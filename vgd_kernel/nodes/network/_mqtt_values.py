@@ -38,7 +38,7 @@ def can_publish(topic: Any) -> bool:
 
 
 def as_sent(value: Any) -> str | bytes:
-    """Return what a payload is published as: objects become JSON, the rest text."""
+    """Convert a payload for publishing: objects become JSON, and other values text."""
     if isinstance(value, (bytes, bytearray)):
         return bytes(value)
     if value is None or value is UNDEFINED:

@@ -140,7 +140,7 @@ def _status(value: Any) -> int:
 
 
 def _first_called(msg: Message, *, own: bool) -> str:
-    """Return the function of Express that Node-RED calls first for a message."""
+    """Return the name of the first Express response method that Node-RED calls for a message."""
     payload = msg.get("payload", UNDEFINED)
     if own or msg.get("headers"):
         return "set"

@@ -263,14 +263,14 @@ class LegacyNames:
         self.take(self._template, self._separator)
 
     def make(self, column: int) -> None:
-        """Name a column when no names are known."""
+        """Generate a column name when no names are known."""
         if self.generated:
             self.current.extend([""] * (column + 1 - len(self.current)))
             self.current[column] = f"col{column + 1}"
 
     @property
     def line(self) -> str:
-        """The names of the columns that are read, as a line."""
+        """The names of the parsed columns, as a CSV line."""
         return ",".join(f'"{name}"' if "," in name else name for name in self.current if name)
 
 
@@ -292,7 +292,7 @@ class LegacyReader:
         self._names.generated = names == [""]
 
     def begin(self, text: str, skipped: int) -> int:
-        """Return 0: the lines to leave out count as well."""
+        """Return 0, because the legacy parser counts the skipped lines too."""
         return 0
 
     def read(self, text: str, *, skipped: int, first: bool) -> Rows:

@@ -126,7 +126,7 @@ class _Builder:
             element.setdefault(self._children, []).append(child)
 
     def cdata(self) -> None:
-        """Note that the innermost element has text even when that is only space."""
+        """Mark the innermost element as having text, even if it is only whitespace."""
         if self._stack:
             self._stack[-1][_CDATA] = True
 

@@ -247,7 +247,7 @@ class _Sequence:
 
 
 class ByTopic:
-    """One sequence of each topic, put together in the order of the topics."""
+    """Concatenates one complete sequence of each topic, in the order of the topics."""
 
     def __init__(self, ctx: Context, topics: list[str]) -> None:
         self._ctx = ctx

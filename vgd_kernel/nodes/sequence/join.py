@@ -235,7 +235,7 @@ class Joiner:
             yield {"id": id, "waiting": list(waiting), **due, **group.to_record()}
 
     def _missing(self) -> str:
-        """Name what is missing if nothing was ever joined. The rest of a stream is no failure."""
+        """Describe the missing input if nothing was ever joined; later leftovers are no error."""
         is_stuck = self._groups and not self._has_sent and not self._ctx.may_lack_inputs
         return "more messages to join" if is_stuck else ""
 
@@ -485,7 +485,7 @@ class Group:
         self.goal = target if is_number(target) and target > 0 else math.inf
 
     def to_record(self) -> dict[str, Any]:
-        """Return it as plain data, without the messages that wait."""
+        """Return the group as plain data, without its pending input messages."""
         record = {
             "kind": self.kind, "msg": self.msg, "target": self.target, "path": self.path,
             "chunk": self.chunk, "values": self._defined(), "size": self.size,
@@ -517,7 +517,7 @@ class Group:
         )
 
     def set(self, key: str, value: Any) -> None:
-        """Set one key of an object; one without a value counts as well."""
+        """Set one key of the joined object. A key counts even if its value is undefined."""
         self.values[key] = value
         self.size = len(self.values)
 

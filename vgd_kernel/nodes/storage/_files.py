@@ -85,7 +85,7 @@ _PAIRS = frozenset({"utf-16", "utf16", "ucs2", "ucs-2", "utf16le", "utf-16le", "
 
 
 def check_filename(value: str, type: str) -> None:
-    """Check a file name of a node; an empty path in the message is an error of each message.
+    """Validate a node's file name. An empty ``msg`` path passes here and fails per message.
 
     Raises:
         ValueError: It is wrong for its type.
@@ -230,7 +230,7 @@ def character_set(name: str) -> codecs.CodecInfo | None:
 
 @cache
 def _character_sets() -> dict[str, str]:
-    """Return the characters of each set, from byte 128 on where the first half is ASCII."""
+    """Return the characters of each character set; ASCII-based ones start at byte 128."""
     text = files(__package__).joinpath("character_sets.json").read_text(encoding="utf-8")
     sets: dict[str, str] = json.loads(text)
     return sets

@@ -117,7 +117,7 @@ class Watch(Node):
 
 
 def _as_typed(path: str, places: Mapping[str, str]) -> str:
-    """Return a path below a watched one in the form in which that was typed."""
+    """Rewrite a path so that it starts with the watched path as the user typed it."""
     for typed, place in places.items():
         if Path(path).is_relative_to(place):
             return str(typed / Path(path).relative_to(place))

@@ -21,7 +21,7 @@ _OPERATIONS = (ast.BinOp, ast.UnaryOp, ast.Compare, ast.IfExp, ast.BoolOp)
 
 
 class Loss(NamedTuple):
-    """An expression with a variable, which an edit replaces.
+    """An expression that uses a variable and that an edit would overwrite.
 
     Attributes:
         value: The value that it would need to stay; `UNKNOWN` if none would do.
@@ -163,7 +163,7 @@ class Arguments:
         return before + new + after
 
     def _merged(self, old: ast.expr, piece: _Piece, new: ast.expr) -> str:
-        """Return code for the value of ``new`` that has as much of ``old`` as possible."""
+        """Return code for the value of ``new``, reusing as much of ``old`` as possible."""
         value = _evaluated(new, Values({}))
         if self._gives(old, value) or ast.dump(old) == ast.dump(new):
             return self._text.code(old)
@@ -201,12 +201,12 @@ class Arguments:
         return code if is_safe else f"({code})"
 
     def _is_computed(self, code: ast.expr) -> bool:
-        """Return whether an expression is a value to the flow, whatever its parts are."""
+        """Return whether an expression computes a plain string or number from variables."""
         value = _evaluated(code, self._values)
         return isinstance(value, str | int | float) and bool(self._variables(code))
 
     def _formatted(self, old: ast.expr, text: str) -> str:
-        """Return an f-string for a text if it still has each value of the f-string ``old``.
+        """Return ``text`` as an f-string if it still contains each value of the f-string ``old``.
 
         A value must occur once, after the same word as before.
         """
@@ -237,7 +237,7 @@ class Arguments:
     def _kept(
         self, old: ast.expr, piece: _Piece, new: ast.expr
     ) -> Iterator[tuple[ast.expr, ast.expr]]:
-        """Yield the parts of ``old`` with variables that ``new`` also has, and where it does."""
+        """Yield each part of ``old`` that uses variables, with its equal part in ``new``."""
         free = [each for each in ast.walk(new) if isinstance(each, ast.expr) and each is not new]
         values = {each: _evaluated(each, Values({})) for each in free if self._variables(old)}
         parts: list[ast.AST] = [old]

@@ -186,13 +186,13 @@ def comment_start(text: CellText, statement: ast.stmt) -> int:
 
 
 def conflict(text: CellText, one: ast.stmt, other: ast.stmt) -> bool:
-    """Return whether two statements must keep their order, because one sets what both use."""
+    """Return whether two statements must keep their order: one sets a variable of the other."""
     first, second = (text.stores[text.body.index(each)] for each in (one, other))
     return bool(first & {*second, *text.names_read(other)} or second & {*text.names_read(one)})
 
 
 def moved(text: CellText, statement: ast.stmt, past: ast.stmt) -> list[Edit] | None:
-    """Return the edits that move a statement past another, with those that are tied to it.
+    """Return the edits that move a statement, and those that conflict with it, past another.
 
     Returns None if that would move anything but chain statements.
     """
@@ -260,7 +260,7 @@ def _line_starts(text: CellText, statement: ast.stmt) -> Iterator[str]:
 
 
 def own_lines(text: CellText, statement: ast.stmt, links: Sequence[ast.Call]) -> Iterator[Edit]:
-    """Yield the edits that give some calls their own lines, in a chain that has such lines."""
+    """Yield the edits that put some calls on separate lines, if their chain is multiline."""
     is_bracketed = text.span(statement)[1] > text.span(value_in(statement))[1]
     line_break = "\n" if is_bracketed else " \\\n"
     for link in links if any(_line_starts(text, statement)) else ():

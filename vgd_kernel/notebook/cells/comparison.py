@@ -25,7 +25,7 @@ _PORTS = frozenset({"in", "out", "status"})
 
 
 class Difference(NamedTuple):
-    """Something that the code has yet to do, with live IDs.
+    """One difference between the flow that the code builds and the target flow, with live IDs.
 
     Attributes:
         kind: The operation. A ``reference`` is a field that names other entries. An ``early``
@@ -42,7 +42,7 @@ class Difference(NamedTuple):
 
 
 def reference_keys(type: str, registry: Registry) -> frozenset[str]:
-    """Return the fields in which the entries of a type name other entries."""
+    """Return the fields of a node type that refer to other entries."""
     return REFERENCES | _PORTS if type == "subflow" else reference_keys_of(registry.get(type))
 
 
@@ -115,7 +115,7 @@ def written_fields(entry: Mapping[str, Any]) -> Entry:
 
 
 def settings(entry: Mapping[str, Any]) -> Entry:
-    """Return what counts when the `written_fields` of two entries are compared."""
+    """Return an entry's `written_fields`, normalized for comparison."""
     own = written_fields(entry)
     if own.get("type") == "subflow":
         own |= {key: _unplaced(own[key]) for key in own.keys() & _PORTS}

@@ -64,7 +64,7 @@ class ChoiceNeeded(FlowError):  # noqa: N818 - likewise
 
 
 class Editor:
-    """The state of an edit.
+    """Rewrites a draft of the cells step by step, until it builds the target flow.
 
     Attributes:
         original: The replay of the code before the edit.
@@ -148,12 +148,12 @@ class Editor:
         return dict.fromkeys(todo)
 
     def receivers(self, id: str, port: int) -> list[str]:
-        """Return the nodes that an output must send to, as far as their order is given."""
+        """Return an output's receivers in the target's order, except those of replacement wires."""
         wires = dict.fromkeys(wires_in(self.target))
         return [w[2] for w in wires if w[:2] == (id, port) and w not in self._replacements]
 
     def _is_empty_first_tab(self, entry: Entry, draft: Draft) -> bool:
-        """Return whether an entry is the tab that the first node would make, and has no node."""
+        """Return whether an entry is an empty default tab, which adding a node would create."""
         is_default = settings(entry) == settings(new_tab(draft.name, lambda _: False))
         return is_default and not any(
             other is not entry and (other["type"] == "tab" or other.get("z") == entry["id"])
@@ -183,7 +183,7 @@ class Editor:
     def accept(
         self, draft: Draft, fixes: Iterable[Difference] = (), may_cause: Collection[str] = ()
     ) -> bool:
-        """Continue with other code if it works, and return whether it does.
+        """Adopt a draft if its replay confirms the edit, and return whether it was adopted.
 
         Args:
             fixes: The differences that it must resolve.
@@ -204,7 +204,7 @@ class Editor:
         return False
 
     def follow(self, draft: Draft) -> bool:
-        """Continue with code in which a shared value changed, and let the target follow it."""
+        """Adopt a draft in which a shared value changed, and update the target to match."""
         before, todo = self.replay, self.todo
         if not self.accept(draft, may_cause=("field",)):
             return False
@@ -264,7 +264,7 @@ class Editor:
                 yield self._set_argument(replay, id, "id", old)
 
     def fix_id(self, id: str, suffix: str) -> None:
-        """Write the ID of an unnamed node, or a node that is typed above it would take that ID.
+        """Write an unnamed node's ID into its call, so that a node added above cannot take it.
 
         Unless something uses the ID, the suffix makes it one that no node gets automatically.
         """
@@ -355,7 +355,7 @@ class Editor:
         return True
 
     def qualified(self, code: str) -> str:
-        """Return generated code with module names before the helpers that the user's names hide."""
+        """Prefix helpers in generated code with their module if a user's name shadows them."""
         text = CellText(f"_({code})")
         edits = []
         for each in ast.walk(text.body[0]):
@@ -387,7 +387,7 @@ class Editor:
         return next((s for s in steps[::-1] if s.call.method == "replace"), steps[0]).statement
 
     def end(self, after: Iterable[Step] = (), *, cell: str = "") -> Statement:
-        """Return the last building statement before the flow is run, but none before some steps.
+        """Return the last building statement before the flow is run, but not before ``after``.
 
         With ``cell``, return the last one in that cell that adds a node.
         """
@@ -425,7 +425,7 @@ class Editor:
         )
 
     def order(self, first: str, second: str) -> bool:
-        """Move statements so that one entry is made before the statement that makes another."""
+        """Move statements so that the entry ``first`` is created before the entry ``second``."""
         return self.move(*(self.replay.makers[id].statement for id in (first, second)))
 
     def move(self, one: Statement, other: Statement) -> bool:
@@ -448,7 +448,7 @@ def live_wires(replay: Replay) -> list[Wire]:
 
 
 def _replacements(before: set[Wire], after: set[Wire]) -> set[Wire]:
-    """Return the new wires of the outputs that lose one, as when a step is inserted or deleted.
+    """Return the new wires of outputs that also lose one, as when a step is inserted or deleted.
 
     The canvas lists them last, but they belong where the code had the old wire.
     """

@@ -33,7 +33,7 @@ Changes = list[tuple[Sequence[Argument], Sequence[str]]]
 
 
 def write_fields(editor: Editor, *, besides: Collection[str] = (), may_append: bool) -> None:
-    """Write the fields that differ, as far as the entries that they name exist."""
+    """Write the changed fields into the code, except references to entries not yet created."""
     replay = editor.replay
     ids = dict.fromkeys(each.id for each in editor.pending("field", "reference"))
     for id in sorted(ids, key=lambda id: replay.steps.index(replay.makers[id])):
@@ -110,7 +110,7 @@ def code_of(
     *,
     by_position: bool = True,
 ) -> list[tuple[str, str]]:
-    """Return arguments as code, each piece with its parameter. ``name`` names an output."""
+    """Return a (parameter, code) pair for each argument. ``name`` returns an output's code."""
     named = {
         key: _Code(name(value.id, value.port)) if isinstance(value, OutputRef) else value
         for key, value in arguments.items()
@@ -294,7 +294,7 @@ class _Node:
         return editor.edit(step.statement, [*edits, *self._unpacking(step)], fixes, WIRES)
 
     def _argument_edits(self, step: Step, changes: Changes) -> list[Edit] | None:
-        """Return no edit if a setter loses all arguments, and None if a variable was assigned."""
+        """Return a call's edits: [] if a setter ends up empty, None if a variable was set."""
         replay, text = self._editor.replay, step.statement.text
         values = Values(variables.known_values(replay, step))
         outer = step.code.right if isinstance(step.code, ast.BinOp) else step.code
@@ -313,7 +313,7 @@ class _Node:
         return [each.edit() for each in calls.values()] or [Edit(0, 0)]
 
     def _wanted(self, step: Step, keys: Collection[str]) -> Entry:
-        """Return the entry as a step should leave it, with live IDs."""
+        """Return the entry after a step, with live IDs and the target's values for ``keys``."""
         target, entry = self._editor.target[self._id], self._editor.replay.to_live(step.after or {})
         rest = {key: value for key, value in entry.items() if key not in keys}
         return rest | {key: target[key] for key in keys if key in target}
@@ -367,7 +367,7 @@ class _Node:
         return self._pieces(step, signature, {name: new.get(name, MISSING) for name in names})
 
     def _in_style(self, step: Step, entry: Entry) -> dict[str, Any] | None:
-        """Return the arguments for an entry, with the parameters and strings that a call uses."""
+        """Return an entry's arguments, keeping the parameters and strings of the existing call."""
         editor, replay = self._editor, self._editor.replay
         written, sets = written_arguments(replay, step), partial(keys_of, replay, step)
         signature, usual = signature_of_step(replay, step), arguments_for(editor, entry)

@@ -139,7 +139,7 @@ class Layout:
                 self._swap_rows(ids)
 
     def _swap_rows(self, ids: Sequence[str]) -> None:
-        """Put nodes in order from the top down, each with the steps that lead only to it."""
+        """Reorder nodes from top to bottom, moving each one's own upstream branch with it."""
         flow, wires, last = self._flow, wires_in(self._flow.by_id()), -math.inf
         counts = Counter(source for source, _, _ in wires)
         for id, y in zip(ids, sorted(flow.entry(id)["y"] for id in ids), strict=True):
@@ -178,7 +178,7 @@ class Layout:
         return result
 
     def dress(self, entries: Iterable[Entry], shown: Mapping[str, Entry]) -> list[Entry]:
-        """Return the entries of an earlier state with their latest appearance."""
+        """Return the entries of an earlier state with their latest positions, sizes and pins."""
         known = self._last | {id: appearance_of(entry) for id, entry in shown.items()}
         return _dressed(entries, known)
 

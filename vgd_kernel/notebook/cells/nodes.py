@@ -73,7 +73,7 @@ class NodeWriter:
         return list(filter(is_wanted, entries))
 
     def restore(self) -> None:
-        """Delete the statements that remove nodes which the target has."""
+        """Delete the ``remove`` calls of nodes that the target flow contains."""
         for entry in self._missing(lambda entry: entry["id"] in self._editor.replay.fresh):
             for step in self._editor.replay.steps:
                 if step.code and step.call.method == "remove" and step.node == entry["id"]:
@@ -130,7 +130,7 @@ class NodeWriter:
         return self._insert(wire, link)
 
     def _insert_loose(self, wire: Difference) -> bool:
-        """Move a call that is a statement of its own, as a node is when it has just been added."""
+        """Move a standalone call, such as that of a newly added node, into its source's chain."""
         replay = self._editor.replay
         step = replay.makers[wire.key]
         text, statement, code = step.statement.text, step.statement.code, step.code

@@ -46,7 +46,7 @@ def keep_variables(editor: Editor, versions: Versions) -> str:
 
 
 def _originals(copy: Mapping[str, Any], versions: Versions) -> tuple[int, list[str]]:
-    """Return the newest version with the same settings, and its nodes, preferably of that name."""
+    """Find the newest flow version with nodes like a pasted one, preferring the same name."""
     for ignored in (NO_SETTINGS - {"name"}, NO_SETTINGS) if copy["type"] != "tab" else ():
         for index, (_, entries) in enumerate(versions):
             alike = (each for each in entries if each["type"] == copy["type"])
@@ -82,7 +82,7 @@ def _copy_arguments(editor: Editor, id: str, replay: Replay, original: Step) -> 
 
 
 def _are_final(names: Collection[str], editor: Editor, replay: Replay, step: Step) -> bool:
-    """Return whether no statement after a step sets some variables, or may change their values."""
+    """Return whether these variables are neither reassigned nor possibly mutated after a step."""
     mutable = {name for name in names if not isinstance(editor.namespace.get(name), Hashable)}
     chains = {each.statement.number for each in replay.steps if each.code}
     for number, _, text, code, _ in replay.statements[step.statement.number + 1 :]:

@@ -88,7 +88,7 @@ class _Version:
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """A verified change of the code, which `Program.commit` makes the record.
+    """A verified change of the code, which `Program.commit` applies.
 
     Attributes:
         cells: The text of each cell that changes, before and after. Empty for a move.

@@ -155,7 +155,7 @@ def _learn_call(code: ast.AST, call: Call, marks: Container[ast.AST]) -> None:
 
 
 def _learn(code: ast.expr, value: Any, known: dict[str, Any], marks: Container[ast.AST]) -> None:
-    """Record the values of the smallest parts of an argument that cannot be evaluated again."""
+    """Record the values of an argument's smallest subexpressions that a replay cannot evaluate."""
     if code in marks:
         return
     match code:

@@ -128,7 +128,7 @@ class Recorder:
 
     @contextmanager
     def unrecorded(self) -> Iterator[None]:
-        """Leave out the changes of a block, which a cell causes but its code does not describe."""
+        """Pause recording in a block whose changes a cell causes but its code does not describe."""
         before, self._thread.is_paused = self._thread.is_paused, True
         try:
             yield
@@ -192,7 +192,7 @@ class Recorder:
             self.executions[-1].calls[-1].file = file
 
     def converted(self, value: object, result: Entry | Data) -> None:
-        """Record what the running call made of a function or of data among its arguments."""
+        """Record the node entry or data placeholder that an argument was converted to."""
         if self._thread.call is not None:
             self._thread.stand_ins[id(value)] = (
                 result if isinstance(result, Data) else function_for(result)

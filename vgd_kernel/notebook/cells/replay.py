@@ -231,7 +231,7 @@ class Replay(Values):
             raise self._failure
 
     def _share_nodes(self, calls: Sequence[Call]) -> None:
-        """Let any call of a chain come first, even if an ``if`` or a loop set its variable."""
+        """Share node variables set by an ``if`` or loop among a chain's calls; any may be first."""
         values = (item for call in calls for item in call.known.items())
         if nodes := {k: v for k, v in values if isinstance(v, NodeRef) and k not in self.scope}:
             for call in calls:
@@ -484,7 +484,7 @@ class Replay(Values):
         return changed_keys(built, settings(self.to_fresh(written_fields(entry))))
 
     def output(self, code: ast.AST) -> Output | None:
-        """Return the output that an expression gives, if it gives one."""
+        """Return the node output that an expression evaluates to, or None."""
         value = self.outputs.get(code)
         return (self.live[value.id], value.port) if isinstance(value, NodeRef) else None
 
@@ -494,7 +494,7 @@ class Replay(Values):
             yield self.live[source], port, self.live.get(target, target)
 
     def is_faithful(self, step: Step) -> bool:
-        """Return whether a step did what its call did when it ran."""
+        """Return whether a replayed step had the same effect as its recorded call."""
         if step.call.is_literal or step.call.method == "replace":
             return True
 

@@ -305,7 +305,7 @@ class Reruns:
         self._check_values(step)
 
     def _check_values(self, last: _Step) -> None:
-        """Mark the building cells below one that has changed a variable that they read.
+        """Mark the later building cells as stale if they read a variable that a cell changed.
 
         Only the canvas is told, because Run All is about to run them.
         """
@@ -319,7 +319,7 @@ class Reruns:
             names -= names_in(sources[id]).assigned
 
     def _outdate(self, step: _Step, names: set[str]) -> None:
-        """Set the variables because of which a step is stale."""
+        """Record which changed variables make a step stale, and warn on the canvas."""
 
         def request() -> str:
             return _request(step, f"the variable {min(step.outdated)} has changed")
@@ -338,7 +338,7 @@ class Reruns:
         return {name: value for name in names if (value := self._plain_value(name))}
 
     def assigned(self, names: Iterable[str]) -> None:
-        """Note that a canvas edit has set variables, and that the flow has followed them."""
+        """Update the recorded values of variables that a canvas edit has set."""
         for step in self._steps:
             for name in step.used.keys() & set(names):
                 step.used[name] = self._plain_value(name)
@@ -405,7 +405,7 @@ class Reruns:
             self._say(_other_node(last, key))
 
     def _check_removals(self, step: _Step) -> None:
-        """Have a cell that missed a node rewound next time, if a cell below it removes nodes."""
+        """Mark a cell that failed to find a node as stale, if a cell below it removes nodes."""
         index = self._order_with(step).index(step)
         if any(change.kind == "remove" for each in self._steps[index:] for change in each.changes):
             if step not in self._steps:
@@ -532,7 +532,7 @@ class Reruns:
                 self._say(self._missing[id])
 
     def succeed(self, earlier: Reruns) -> None:
-        """Note the cells that extended the flow that the creating cell made the last time."""
+        """Record the cells that extended this flow's previous version; they must run again."""
         steps = [step for step in earlier._steps[1:] if step.builds]
         requests = {step.id: _request(step, "the flow was created again") for step in steps}
         if earlier._flow.name == self._flow.name:
@@ -549,13 +549,13 @@ class Reruns:
 
 
 def _shared(one: list[_Step], other: list[_Step]) -> int:
-    """Return the number of steps with which two lists start."""
+    """Return the length of the common prefix of two lists of steps."""
     pairs = enumerate(zip(one, other, strict=False))
     return next((index for index, (a, b) in pairs if a is not b), min(len(one), len(other)))
 
 
 def _reusable_ids(effect: Effect, code: str) -> dict[str, list[str]]:
-    """Group the added IDs by their stems. Where code spells one out, it gets what it asks for."""
+    """Group the added IDs by their stems, except for those that the code names explicitly."""
     ids: dict[str, list[str]] = {}
     for id in effect.added:
         entry = effect.after[id]

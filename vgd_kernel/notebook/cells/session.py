@@ -55,7 +55,7 @@ _sessions: WeakSet[CellSession] = WeakSet()
 
 @dataclass(slots=True)
 class _Step:
-    """What an action, or its latest undo or redo, did to the code, and the answers that it took."""
+    """The code change of an action, or of its latest undo or redo, and the user's choices."""
 
     cells: Cells = field(default_factory=dict)
     drafts: tuple[Draft, Draft] | None = None
@@ -450,7 +450,7 @@ def _refused(refusal: EditRefused) -> dict[str, Any]:
 
 
 def _replayed(done: Cells, sources: Mapping[str, str]) -> Cells:
-    """Return the text change that takes back another, if its cells still match."""
+    """Return the inverse of a text change, or an empty one if its cells have changed since."""
     undone = {id: (after, before) for id, (before, after) in done.items()}
     return undone if all(sources.get(id) == now for id, (now, _) in undone.items()) else {}
 

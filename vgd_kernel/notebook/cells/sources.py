@@ -171,7 +171,7 @@ def edit_functions(editor: Editor) -> None:
 
 
 def _changed_functions(editor: Editor, text: CellText) -> Iterator[Edit]:
-    """Yield the edits of the functions whose text alone was changed in the code of their nodes."""
+    """Yield an edit for each function whose node's code changed only inside that function."""
     nodes = {
         entry.get("name"): id for id, entry in editor.replay.entries.items() if "code" in entry
     }

@@ -20,7 +20,7 @@ _BUILDING = frozenset(
 
 
 def check_unrun_cells(editor: Editor, executed: Collection[str]) -> None:
-    """Check that a finished edit leaves the meaning of the cells that have not run.
+    """Check that a finished edit does not change the meaning of cells that have not run.
 
     Raises:
         EditRefused: One of them builds on the flow, and the edit changes which node a variable or
@@ -48,7 +48,7 @@ def check_unrun_cells(editor: Editor, executed: Collection[str]) -> None:
 def changed_input(
     draft: Draft, building: Collection[str], ran: Mapping[str, str], namespace: Mapping[str, Any]
 ) -> str:
-    """Return the first cell that sets a variable of the flow otherwise than when it last ran."""
+    """Return the first cell whose assignments to the flow's variables changed since it ran."""
     stores = [name for text in draft.texts.values() for names in text.stores for name in names]
     needed, first = set[str](), ""
     for cell, text in reversed([*draft.texts.items()]):
@@ -68,7 +68,7 @@ def changed_input(
 
 
 def _setters(text: CellText, needed: set[str], *, builds: bool = False) -> list[ast.stmt]:
-    """Return the statements that some variables depend on, and update those to their inputs."""
+    """Return the statements that set ``needed`` variables; update ``needed`` to their inputs."""
     setters = []
     for statement, stored in zip(text.body[::-1], text.stores[::-1], strict=True):
         owners = (name for each in getattr(statement, "targets", ()) for name in read_names(each))

@@ -1,4 +1,7 @@
-"""Evaluates the arguments of building calls, as far as that runs none of the user's code."""
+"""Evaluates and compares argument expressions in cells, without running the user's code.
+
+It also resolves the helper names that generated code may use, such as ``msg`` and ``timedelta``.
+"""
 
 from __future__ import annotations
 
@@ -31,13 +34,13 @@ _MODULES = ("vgd", "vgd_kernel", "datetime")
 
 
 class ComputedError(Exception):
-    """Only running the cell would give the value."""
+    """The value cannot be determined without running the user's code."""
 
 
 EVALUATION_ERRORS = (
     ComputedError, FlowError, ArithmeticError, AttributeError, LookupError, TypeError, ValueError,
 )  # fmt: skip
-"""What evaluating or building raises for code that does not work."""
+"""The errors that invalid code raises when it is evaluated or builds a flow."""
 
 
 class Values:
@@ -153,7 +156,7 @@ def key_of(code: ast.expr) -> str:
 
 
 def is_same_value(one: Any, other: Any) -> bool:
-    """Return whether two arguments are the same, also if they are expressions."""
+    """Return whether two argument values, which may be symbolic expressions, are equal."""
     return one is other or literal(_listed(one)) == literal(_listed(other))
 
 
@@ -180,7 +183,7 @@ def operands(one: ast.expr, other: ast.expr) -> list[tuple[ast.expr, ast.expr]] 
 
 
 def helper(name: str) -> Any:
-    """Return ``timedelta``, or a public name of the package that begins an expression.
+    """Return a helper by name: ``timedelta``, or a public expression root such as ``msg``.
 
     Raises:
         ComputedError: It is another name.

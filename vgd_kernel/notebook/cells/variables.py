@@ -159,7 +159,7 @@ def ask(editor: Editor, id: str, code: str, assignment: str = "", note: str = ""
 
 
 def _solved(loss: Loss, known: Mapping[str, Any]) -> tuple[str, Any]:
-    """Return the variable and its value with which an expression gives what the canvas wants."""
+    """Solve an expression for its variable: return the name and value that give the new result."""
     code, value = loss
     if isinstance(code, ast.Name) and value is not UNKNOWN and not isinstance(value, Symbol):
         return code.id, value

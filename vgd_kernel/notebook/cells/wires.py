@@ -30,7 +30,7 @@ def step_that_wires(replay: Replay, wire: Wire, *, removed: bool = False) -> Ste
 
 
 def source_code(replay: Replay, step: Step, output: Output) -> ast.expr | None:
-    """Return the expression by which a call names an output that it wires."""
+    """Return the expression in a call that refers to one of its source outputs."""
     assert step.code is not None, "it is in a chain statement"
     receiver = receiver_of(step.code)
     arguments = (*getattr(step.code, "args", ()), *getattr(step.code, "keywords", ()))
@@ -47,7 +47,7 @@ def _gathered(code: ast.expr) -> list[ast.expr]:
 
 
 def remove_wires(editor: Editor, *, may_append: bool) -> None:
-    """Write the wires that the target lacks, between the nodes that stay."""
+    """Edit the code to remove the wires between remaining nodes that the target flow lacks."""
     for each in editor.pending("unwire"):
         if each in editor.todo and not editor.all(partial(_cut, editor, each)) and may_append:
             _append_wiring(editor, each)
@@ -117,7 +117,7 @@ def _without_item(editor: Editor, step: Step, item: ast.expr) -> list[Edit]:
 
 
 def drop_repeated_sources(editor: Editor) -> None:
-    """Stop calling a method on a node that its new argument wires, as in ``b.join_tables(b)``."""
+    """Remove a chain's wire if an argument also makes it, as in ``b.join_tables(b)``."""
     for id in [id for id in editor.replay.makers if id in editor.target]:
         step, before = editor.replay.makers[id], editor.original.entries.get(id)
         if not isinstance(step.code, ast.Call) or not step.call.type:
@@ -135,7 +135,7 @@ def drop_repeated_sources(editor: Editor) -> None:
 
 
 def add_wires(editor: Editor) -> None:
-    """Write the wires that the code lacks."""
+    """Edit the code to add the target flow's missing wires."""
     for each in editor.pending("wire"):
         if each not in editor.todo or not {each.id, each.key} <= editor.replay.entries.keys():
             continue
@@ -236,7 +236,7 @@ def _move_early(editor: Editor, output: Difference) -> bool:
 
 
 def _wire_again(editor: Editor, id: str, port: int) -> None:
-    """Give the wires of an output statements of their own, starting with the first early one."""
+    """Rewrite an output's wires as separate statements, from the first one that is out of order."""
     entry, receivers = editor.target[id], editor.receivers(id, port)
     early = [Difference("early", id, each, port) in editor.todo for each in receivers]
     late = receivers[early.index(True) :] if any(early) else []

@@ -140,7 +140,7 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
 def _wanted_order(
     editor: Editor, id: str, senders: Sequence[str], previous: Mapping[str, Mapping[str, Any]]
 ) -> list[str]:
-    """Sort a node's senders. One that an inserted or deleted step brings takes the old place."""
+    """Sort a node's senders. A new one that replaces an old one takes its position."""
     target, original = editor.target, editor.original
     old_wires, new_wires = live_wires(original), wires_in(target)
     older = list(dict.fromkeys(a for a, _, b in old_wires if b == id))
@@ -174,7 +174,7 @@ def _leads_to(wires: Sequence[Wire], start: str, end: str) -> bool:
 
 
 def normalized(replay: Replay, target: Sequence[Mapping[str, Any]]) -> dict[str, Entry]:
-    """Return the target by ID, without what would only clutter the code of its changed nodes."""
+    """Return the target by ID, with changed nodes simplified so that their code stays short."""
     entries = {entry["id"]: dict(entry) for entry in target}
     tab = first_tab(target)
     if tab is not None and first_tab(replay.flow) is None:
@@ -259,7 +259,7 @@ def _simplifications(editor: Editor) -> Iterator[tuple[Statement, list[Edit]]]:
 
 
 def _is_generated(editor: Editor, statement: Statement, name: str) -> bool:
-    """Return whether the canvas chose a variable, in this kernel or, by its look, before."""
+    """Return whether a canvas edit introduced a variable, or its name suggests that one did."""
     node = editor.replay.outputs[chains.value_in(statement.code)]
     id = editor.replay.live[node.id] if isinstance(node, NodeRef) else ""
     entry = editor.original.entries.get(id) or {}

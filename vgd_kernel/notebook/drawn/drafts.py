@@ -36,7 +36,7 @@ _unwritten: dict[Path, bytes] = {}
 
 @dataclass(frozen=True, slots=True)
 class Draft:
-    """A record, and where the front end has it."""
+    """A backed-up record, and how it was delivered to the front end."""
 
     record: Record
     delivery: Delivery

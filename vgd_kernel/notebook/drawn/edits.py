@@ -205,7 +205,7 @@ def _targets(edits: Iterable[Edit]) -> set[str]:
 
 
 def count(edits: Mapping[str, Edit]) -> int:
-    """Return how many nodes were edited; wires that went with a deleted node are no edit."""
+    """Return the number of edited nodes, ignoring wires that were removed with a deleted node."""
     deleted = {id for id, edit in edits.items() if edit.canvas is None}
     return sum(not _only_lost_wires(edit, deleted) for edit in edits.values())
 

@@ -284,7 +284,7 @@ def in_any_of(
 
 
 def has_moved(record: Record, contents: Contents) -> bool:
-    """Return whether the cell that created the flow of a record no longer does."""
+    """Return whether a record's flow is no longer created by the cell that the record names."""
     home = _home(record, contents)
     return bool(contents.cells) if home is None else contents.cells[home].id != record.anchor.cell
 
@@ -347,7 +347,7 @@ def _creates(source: str, name: str) -> bool:
 
 
 def _before_renaming(source: str, name: str, former: str) -> list[str]:
-    """Return a cell's source with the former name in one place, and in all places."""
+    """Return variants of a source with the former name restored at each occurrence, and at all."""
     places = re.finditer(re.escape(name), source)
     one = [source[: place.start()] + former + source[place.end() :] for place in places]
     return [*one, source.replace(name, former)]
@@ -368,7 +368,7 @@ def _home(record: Record, contents: Contents) -> int | None:
 
 
 def _own_output(flow: Claimant, contents: Contents) -> SavedFlow | None:
-    """Return the output of version 0.2.0 that shows most of a flow."""
+    """Return the flow's saved output from version 0.2.0, preferring the last one with edits."""
     start = contents.position_of(flow.cell)
     outputs = [each for each in contents.outputs if each.name == flow.name and not each.changes]
     outputs = [each for each in outputs if each.position >= (start or 0)][flow.index :]

@@ -66,7 +66,7 @@ class Dispute:
 
     @property
     def place(self) -> tuple[str, str]:
-        """The node and the field of the conflict that presents it."""
+        """The node and the field at which the dispute is shown as a conflict."""
         return (self.heads[0], "") if self.heads else (self.rivals[0].source, "wires")
 
 
@@ -149,7 +149,7 @@ class Rewiring:
         return not (id in self._code or id in self._added or id in self._history.pending)
 
     def _adapt(self, wire: Wire) -> tuple[Dispute, bool] | None:
-        """Return what the code has done to a wire that the canvas cut, and if that is clear."""
+        """Return how the code changed a wire that the canvas cut, and whether that is certain."""
         source, _, target = wire
         if source in self._history.pending or self._deleted & {source, target}:
             return None
@@ -179,7 +179,7 @@ class Rewiring:
         return {wire for wire in self._now - self._before if wire.source == id}
 
     def _rivals(self, wire: Wire) -> tuple[list[Wire], bool]:
-        """Return the wires that may have replaced one, and whether there is clearly one."""
+        """Return the candidate replacements of a wire, and whether the match is unambiguous."""
         starts = self._new_outputs(wire.source)
         if wire.target not in self._code:
             outputs = sorted(each for each in starts if each.port == wire.port)
@@ -208,7 +208,7 @@ class Rewiring:
         return id in self._history.new or (is_neighbor and not combines_inputs)
 
     def _keep(self, dispute: Dispute) -> None:
-        """Do to the rivals what the canvas did to the original wire."""
+        """Apply the canvas's change of the original wire to the wires that replaced it."""
         wire, rivals = dispute.wire, set(dispute.rivals)
         exits = {w for w in self._drawn if w.source in dispute.steps and w.target == wire.target}
         old = {wire._replace(target=id) for id in dispute.heads} | exits if rivals else set()
@@ -225,7 +225,7 @@ class Rewiring:
         )
 
     def _discard(self, dispute: Dispute) -> None:
-        """Give up what the canvas put in place of a wire."""
+        """Discard the canvas's replacement of a disputed wire."""
         wire, steps = dispute.wire, dispute.steps
         self._discarded |= steps
         self._cut = self._cut - {wire}
@@ -246,7 +246,7 @@ def _reached(starts: Iterable[str], wires: Collection[Wire], through: Collection
 
 
 def contracted(wires: set[Wire], steps: set[str]) -> set[Wire]:
-    """Return the wires as they would be if the steps passed everything on."""
+    """Return the wires with the nodes in ``steps`` bypassed."""
     return {
         wire._replace(target=id)
         for wire in wires

@@ -54,7 +54,7 @@ class Spacing:
         )
 
     def _push(self, source: Entry, target: Entry, path: set[str]) -> None:
-        """Move the rest of a chain to the right, if it does not begin behind its source."""
+        """Move the rest of a chain right if it starts too close to its source, or left of it."""
         gap = _clearance(source, target)
         is_too_close = target["x"] - source["x"] < gap and abs(target["y"] - source["y"]) < _HEIGHT
         if is_too_close and target["id"] not in path and self._are_mixed(source, target):

@@ -276,7 +276,7 @@ class EditStore:
         return sheet
 
     def forget(self) -> None:
-        """Note that the user has decided which edits the flow has."""
+        """Clear the open question, because the user has chosen which edits the flow has."""
         self.question, self.choices = "", {}
         self.schedule_save()
 

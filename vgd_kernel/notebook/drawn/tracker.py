@@ -191,7 +191,7 @@ class EditTracker:
         return [self._question(conflict, 0) for conflict in self.conflicts]
 
     def waiting(self) -> list[str]:
-        """Return the nodes with edits that no cell has built yet, or none builds any more."""
+        """Return the edited nodes that the code has not built yet, or no longer builds."""
         edits = (self.edits if self._adapted is None else self._adapted).items()
         ids = [id for id, edit in edits if edit.code is not None and id not in self.code]
         return [id.removeprefix(_OLD) for id in ids]
@@ -590,7 +590,7 @@ def adopted(
 
 
 def _settings(entry: Entry, registry: Registry) -> tuple[str, str]:
-    """Return what two nodes that do the same have in common."""
+    """Return a key that is equal for nodes with the same type and settings."""
     cls = registry.get(entry["type"])
     plain = without_secrets(signature_of(cls).simplified(entry, {}) if cls else entry, registry)
     mark = fingerprint({k: v for k, v in plain.items() if k not in ("g", "vgd", "credentials")})

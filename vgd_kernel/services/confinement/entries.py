@@ -11,7 +11,7 @@ from vgd_kernel.nodes.common.sandbox import Sandbox
 
 
 def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]:
-    """Return a flow with one more sandbox node, when the policy is a confining one.
+    """Return a flow's entries plus a sandbox node for the policy, if the policy confines.
 
     The node has the paths of ``policy`` but not its further layers, so a platform also gives the
     run its `Policy` as a service.

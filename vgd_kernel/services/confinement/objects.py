@@ -59,7 +59,7 @@ def _library(value: Any) -> str:
 
 
 def _is_scalar(value: Any) -> bool:
-    """Return whether `lossless` keeps more of a single value than a wire does."""
+    """Return whether a value is a scalar that `lossless` preserves better than a parcel does."""
     kind = type(value)
     if kind is datetime:
         return type(value.tzinfo) is ZoneInfo

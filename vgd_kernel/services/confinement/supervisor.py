@@ -42,7 +42,7 @@ class Promise:
         self.future: asyncio.Future[Any] = asyncio.get_running_loop().create_future()
 
     def resume(self, msg: Any) -> None:
-        """Do nothing: no message of the run is behind it."""
+        """Do nothing, because this job belongs to no message of the run."""
 
     def finish(self, msg: Any, outcome: Any) -> None:
         if not self.future.done():
@@ -269,7 +269,7 @@ class Supervisor:
         return None
 
     def _ready(self, layers: Layers) -> None:
-        """Hand over the code, if the worker is confined enough; it has run none so far."""
+        """Send the code if the worker's isolation meets the policy; it has run no code yet."""
         assert self.fork is not None, "frames come from a worker"
         self._is_confined, self.layers = True, {**layers, "bubblewrap": self.fork.unwrapped}
         try:

@@ -40,7 +40,7 @@ class View:
         return [*_libraries(), *_OF_THE_KERNEL, *self.readable]
 
     def wrapping(self, program: str, scratch: str) -> list[str]:
-        """Return the command of bubblewrap that shows this and nothing else, without a network.
+        """Return the bubblewrap command that exposes only this view, without a network.
 
         Process ids stay those of the machine, since the supervisor watches and kills by them.
         """

@@ -192,7 +192,7 @@ class StatePersister:
             self._watching = asyncio.ensure_future(self._store_held(contexts, custody))
 
     async def _store_held(self, contexts: Contexts, custody: Custody) -> None:
-        """Write soon after the held messages may have changed; nodes pay nothing for it."""
+        """Save soon after the held messages may have changed; polling adds no cost to nodes."""
         progress, is_holding, took_s = -1, contexts.holds_messages(), 0.0
         while contexts.holders:
             await asyncio.sleep(max(HELD_S, HELD_SHARE * took_s))
@@ -239,7 +239,7 @@ class StatePersister:
         return True
 
     async def _look(self, ledger: ChangeTracker, *, whole: bool) -> tuple[Batch, float, int]:
-        """Return what changed, the seconds that this took, and how many acceptances it covers."""
+        """Return the changes, the seconds spent finding them, and the accepted messages covered."""
         custody = self._custody
         if custody is None or not custody.is_on:
             return *await _changes(ledger, whole=whole), 0

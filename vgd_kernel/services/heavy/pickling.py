@@ -51,7 +51,7 @@ def pack(value: Any, *, arrow: bool | None = None, folder: FlowFolder = NO_FOLDE
 
 
 def pack_message(value: Any, *, arrow: bool | None = None, folder: FlowFolder = NO_FOLDER) -> Parts:
-    """Do as `pack`, for what nodes hand to another process.
+    """Like `pack`, for a message that a node sends to another process.
 
     Raises:
         MessageError: Something in it cannot be pickled.
@@ -173,7 +173,7 @@ def dump_function(function: Callable[..., Any]) -> bytes:
 
 
 class _FunctionPickler(cloudpickle.Pickler):  # type: ignore[misc]  # it has no types
-    """Gives the reader every path of the moved modules and names that a user's code refers to.
+    """Pickles references to moved modules and names with all paths, for the reader to try.
 
     The lookup travels as bytecode, because earlier releases do not have it. So it is used only in a
     pickle that already has bytecode, and therefore needs the same version of Python anyway.

@@ -113,7 +113,7 @@ class Pool:
         return asyncio.wrap_future(future)
 
     def _call(self, work: bytes, value: Any, folder: FlowFolder, held: list[WorkProcess]) -> Any:
-        """Hand work to a process that is idle, or to a new one; ``held`` has it meanwhile."""
+        """Run work in an idle or new process, which is in the list ``held`` during the call."""
         from vgd_kernel.services.heavy.process import WorkProcess
 
         with self._lock:

@@ -42,7 +42,7 @@ def _is_lazy(value: Any) -> bool:
 
 
 def _compute(lazy: list[Any]) -> list[Any]:
-    """Compute on the whole cluster, or on this worker alone where it may not send tasks."""
+    """Compute on the whole cluster, or locally if this worker may not submit tasks."""
     import dask
     from distributed import get_worker, worker_client
 

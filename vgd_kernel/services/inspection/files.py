@@ -61,7 +61,7 @@ class FlowFiles:
         return data_folder if data_folder.resolve() == self._folder().resolve() else None
 
     def list_folder(self, path: str = "", beside: str = "", search: str = "") -> dict[str, Any]:
-        """Return the folder that a field's value names or is in, and the entries of that folder.
+        """Return the nearest existing folder of a field's path, and that folder's entries.
 
         Args:
             path: The value; it may be a pattern or name a file that does not exist.
@@ -92,7 +92,7 @@ class FlowFiles:
         }
 
     def locate(self, root: str, path: str) -> str:
-        """Return how the flow names a file of JupyterLab's file browser.
+        """Convert a path from JupyterLab's file browser to the path that the flow should use.
 
         Args:
             root: The root folder of the Jupyter server.
@@ -110,7 +110,7 @@ class FlowFiles:
         )
 
     def upload(self, id: str, name: str, size: int, offset: int, data: str) -> str | None:
-        """Take a chunk of a file; after the last one, store it and return how the flow names it.
+        """Receive a chunk of a file; after the last one, store it and return the flow's path to it.
 
         No file is ever replaced: one with the same content is used, or the new one gets a number.
 
@@ -166,7 +166,7 @@ def _store(draft: IO[bytes], folder: Path, name: str) -> Path:
 
 
 def _named(file: Path, base: Path | None, *roots: Path) -> str:
-    """Return a path relative to a folder, unless the two have nothing in common."""
+    """Return a file's path relative to ``base``, or absolute if they share no top-level folder."""
     if base is None:
         return file.as_posix()
     if not file.is_relative_to(base):  # the system resolves links before it applies ".."

@@ -214,7 +214,7 @@ class Retention:
         self._adjust()
 
     def lease(self) -> None:
-        """Count a client that asks for data as a canvas, for `LEASE_S`."""
+        """Treat a client that requests data as an attached canvas for `LEASE_S`."""
         if self._lease is not None:
             self._lease.cancel()
         elif self._canvases:

@@ -199,7 +199,7 @@ def _check_window(rows: range, columns: range) -> None:
 
 
 class _Grid:
-    """A table as a DataFrame in which an index that is more than row numbers has columns."""
+    """A table as a DataFrame, with its index levels as columns unless they are just row numbers."""
 
     def __init__(self, table: Any) -> None:
         import pandas as pd

@@ -68,7 +68,7 @@ class Outbox:
 
     @property
     def waiting(self) -> int:
-        """How many messages were not sent yet."""
+        """The number of messages that have not been sent yet."""
         return len(self._waiting)
 
     @property

@@ -1,8 +1,7 @@
 """Encodes and decodes MQTT 3.1, 3.1.1 and 5 control packets and their properties; no I/O.
 
-Source: OASIS, "MQTT Version 3.1.1" and "MQTT Version 5.0", chapters 2 and 3.
-
-Source: OASIS, "MQTT Version 5.0", 1.5 and 2.2.2.2. Names are those of MQTT.js.
+Source: OASIS, "MQTT Version 3.1.1" and "MQTT Version 5.0", chapters 2 and 3; for data types and
+properties, 1.5 and 2.2.2.2 of the latter. Property names are those of MQTT.js.
 """
 
 import struct

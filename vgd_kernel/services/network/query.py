@@ -80,7 +80,7 @@ def _segments(key: str, depth: int) -> list[str]:
 
 
 def _nested(parts: list[str], value: Any, limit: int) -> Any:
-    """Return the objects and lists that lead to a value; a list may have holes."""
+    """Nest a value in the objects and lists that its key's parts specify; lists may be sparse."""
     for part in reversed(parts):
         name = part[1:-1] if part[:1] == "[" and part[-1:] == "]" else part
         if part == "[]":
@@ -93,7 +93,7 @@ def _nested(parts: list[str], value: Any, limit: int) -> Any:
 
 
 def _limited(values: list[Any], limit: int) -> Any:
-    """Return a list, or an object when it is too long for one."""
+    """Return the list, or an object keyed by index if the list exceeds the limit."""
     return values if len(values) <= limit else _by_index(values)
 
 
@@ -102,7 +102,7 @@ def _by_index(values: list[Any]) -> dict[str, Any]:
 
 
 def _merge(target: Any, source: Any, form: bool, limit: int) -> Any:
-    """Return two values of one key as one."""
+    """Merge two values of the same key."""
     if source == "" and not form:
         return target
     if not isinstance(source, (dict, list)):

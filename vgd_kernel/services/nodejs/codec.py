@@ -276,7 +276,7 @@ def _is_tree(value: Any, seen: set[int], depth: int) -> bool:
 
 
 def _atom(value: Any) -> Any:
-    """Return what is packed for a value without parts; NotImplemented for all others."""
+    """Return the encoding of a scalar value; NotImplemented for a compound one."""
     if isinstance(value, str):
         try:
             value.encode()

@@ -134,7 +134,7 @@ class CredentialSet:
         return values
 
     def fields(self, kind: str) -> Mapping[str, str] | None:
-        """Return the credentials of a type (``text`` or ``password``); None: it takes any."""
+        """Map a type's credential fields to ``text`` or ``password``; None if it accepts any."""
         cls = self._registry.get(kind)
         if cls is None:
             return None
@@ -159,7 +159,7 @@ class CredentialSet:
         return {"-".join(kind.split()): kind for kind in self._registry.classes if " " in kind}
 
     def give(self, entries: Iterable[Entry]) -> list[Entry]:
-        """Return entries with their credentials, as a run takes them."""
+        """Return entries with their credentials filled in, for a run."""
         if not self.values and not self.referring:
             return list(entries)
         return [self._with_credentials(entry) for entry in entries]
@@ -184,7 +184,7 @@ def _mapping(value: Any) -> Mapping[str, Any]:
 
 
 def _updated_map(old: Mapping[str, Any], incoming: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the secrets of a global-config node: those that are still named."""
+    """Return a global-config node's updated secrets, without those that ``incoming`` omits."""
     names = [name for name in incoming if not name.startswith("has_") and incoming[name]]
     return {
         key: value

@@ -141,7 +141,7 @@ def place_of(entry: Mapping[str, Any]) -> str:
 
 
 def unmarked(entry: Entry, names: Collection[str]) -> Entry:
-    """Return an entry that is no longer marked to have some secrets."""
+    """Return an entry with these secret names removed from its mark."""
     if (rest := [name for name in marked(entry) if name not in names]) == marked(entry):
         return entry
     own = {key: value for key, value in entry["vgd"].items() if key not in ("secrets", "secretsOf")}
@@ -170,7 +170,7 @@ def foreign_references(name: str, value: Any) -> list[str]:
 
 
 def outline(entries: list[Entry], registry: Registry) -> list[Entry]:
-    """Return a flow without its secrets and their places: equal before and after they are moved."""
+    """Return a flow with secrets masked, so that it compares equal before and after intake."""
     intake = Intake({}, "", registry)
     return [
         replace_references(

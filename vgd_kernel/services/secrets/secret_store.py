@@ -170,7 +170,7 @@ class SecretStore:
         return self.resolve(reference_to(name)) if VALUE in self._view().get(name, {}) else None
 
     def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
-        """Return entries with their secrets, and without marks if none of those is missing."""
+        """Return entries with their secrets filled in; those that lack one keep their marks."""
         incomplete = {problem.node for problem in self.missing(entries)}
         return [
             unmarked(entry, marked(entry)) if entry["id"] not in incomplete else entry
@@ -444,7 +444,7 @@ def _problem(entry: Mapping[str, Any], secrets: str, action: str) -> Problem:
 
 
 def _shaped(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
-    """Return an entry's credentials with those that it is marked to have, in Node-RED's shape."""
+    """Return an entry's own credentials plus its marked secrets, in Node-RED's format."""
     is_global, own = entry["type"] == "global-config", entry.get("credentials")
     own = own.get("map", own) if is_global and isinstance(own, Mapping) else own
     stored = {name: values[name] for name in marked(entry) if name in values}
@@ -453,7 +453,7 @@ def _shaped(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
 
 
 def _with_rows(entry: Entry) -> Entry:
-    """Return a node of a subflow with a row in its environment for each of its secrets."""
+    """Return a subflow instance with an ``env`` row for each of its marked secrets."""
     if not entry["type"].startswith("subflow:"):
         return entry
     env = entry.get("env")

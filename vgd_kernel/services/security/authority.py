@@ -248,7 +248,7 @@ class Authority:
         return ledger.with_issued(peer, hosts, key, now=now, until=until), to_pem(certificate)
 
     def renew(self, request: bytes, peer: Peer) -> bytes:
-        """Return a further certificate for a peer, like its newest one.
+        """Issue a new certificate for a peer, with the hosts and lifetime of its newest one.
 
         Raises:
             PeerError: It was revoked or is not known, or the request is damaged.

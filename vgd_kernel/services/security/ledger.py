@@ -128,7 +128,7 @@ class Ledger:
         return replace(self, invitations=tuple(invitations))
 
     def _alive(self, now_s: float) -> tuple[Issued, ...]:
-        """Return the certificates that have not expired, and each worker's last in its grace."""
+        """Return the unexpired certificates; each worker's newest one gets a grace period."""
         newest = {entry.name: entry for entry in self.issued if entry.role == "worker"}
         return tuple(
             entry

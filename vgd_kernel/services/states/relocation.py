@@ -155,7 +155,7 @@ def _exclusive(folder: Path) -> Iterator[None]:
 
 
 def _move(chosen: StateSummary, state: Path, folder: Path, revisions: Path) -> None:
-    """Put a state folder in the place of a folder's own.
+    """Replace a project folder's state folder with the chosen one, keeping the old one renamed.
 
     Raises:
         StateError: A server runs on one of both.

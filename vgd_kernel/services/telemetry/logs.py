@@ -40,7 +40,7 @@ class JsonLines(logging.Formatter):
 
 
 def about(line: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the ``extra`` of a record, from the JSON object of a line in the log of a flow."""
+    """Return the logging ``extra`` for a line of a flow's log, given as a JSON object."""
     return {"vgd": {name: line[name] for name in _FIELDS if line.get(name)}}
 
 

@@ -80,7 +80,7 @@ class Snapshot:
         return self._samples.select(name, labels)
 
     def total(self, name: str, /, **labels: str) -> float | None:
-        """Return their sum, None when there is no such series."""
+        """Return the sum of the matching series, or None if there are none."""
         samples = self.select(name, **labels)
         return sum(sample.value for sample in samples) if samples else None
 
@@ -89,7 +89,7 @@ class Snapshot:
         return sum(sample.value for sample in self._increases.select(name, labels))
 
     def rate(self, name: str, /, **labels: str) -> float:
-        """Return that increase per second."""
+        """Return the `increase` per second."""
         return self.increase(name, **labels) / self.elapsed_s if self.elapsed_s else 0.0
 
     def buckets(self, name: str, /, **labels: str) -> dict[float, float]:

@@ -41,7 +41,7 @@ def load_cases(folder: Path) -> list[Case]:
 
 
 def _unknown_types(flow: Iterable[Mapping[str, Any]], registry: Registry) -> list[str]:
-    """Return the types of a flow that are not there; it does not matter whether they are used."""
+    """Return a flow's node types that are not installed, whether or not they are used."""
     entries = list(flow)
     types = {str(entry.get("type")) for entry in entries}
     subflows = {f"subflow:{entry['id']}" for entry in entries if entry.get("type") == "subflow"}
@@ -49,7 +49,7 @@ def _unknown_types(flow: Iterable[Mapping[str, Any]], registry: Registry) -> lis
 
 
 def refuses(flow: Iterable[Mapping[str, Any]], registry: Registry) -> bool:
-    """Return whether Node-RED would start nothing, as a type or an npm package is missing."""
+    """Return whether Node-RED would not start, because a type or npm package is missing."""
     entries = list(flow)
     return bool(_unknown_types(entries, registry)) or any(
         _lacks(str(library.get("module")))

@@ -150,7 +150,7 @@ def _normalise(case: Mapping[str, Any], record: Mapping[str, Any]) -> dict[str, 
 
 
 def _taken(case: Mapping[str, Any], got: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Return the first messages of each sink, as many as the case takes."""
+    """Return the first messages of each sink, up to the limits in the case's ``take``."""
     limits, seen, items = case.get("take", {}), dict[str, int](), []
     for item in got:
         sink = item["sink"]

@@ -120,7 +120,7 @@ class Needs:
         return {key: value for key, value in defaults.items() if keys is None or key in keys}
 
     def places(self) -> Iterator[tuple[Scope, int, set[str] | None]]:
-        """Yield each scope, how many flows above it the values are, and their keys."""
+        """Yield each scope that the code uses, its number of ``$parent`` levels, and its keys."""
         for scope, keys in self.scopes.items():
             yield scope, 0, keys
         levels = [(parents.count("."), key) for parents, key in self._above]

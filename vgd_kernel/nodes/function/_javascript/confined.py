@@ -49,7 +49,7 @@ class _PrivateBridge(Bridge):
 
 
 class _PrivateSidecar(SharedSidecar):
-    """The process of one node, which has nothing in common with the run's isolate."""
+    """One node's own process, which shares no state with the run's isolate."""
 
     bridge_type = _PrivateBridge
 

@@ -311,7 +311,7 @@ class JavaScriptFunction:
             self._tokens = {}  # a context value that a message holds would be compared forever
 
     def _for(self, work: _Work | None, call: Callable[[], None]) -> None:
-        """Run code whose timers keep some inputs pending."""
+        """Call a function, attributing the timers that it starts to the inputs in ``work``."""
         self._work = work
         try:
             call()

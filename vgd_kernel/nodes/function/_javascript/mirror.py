@@ -129,7 +129,7 @@ class ScopeMirror:
                 logger.error("Using an earlier version of the context value %r: %s", each, error)
 
     def exact(self, key: Any, copy: Any) -> Any:
-        """Return an engine's version of a value if the store's copy lacks something of it."""
+        """Return an engine's version of a value if the store's ``copy`` is lossy."""
         return next((each.exact(key) for each in self.replicas if each.is_live(key)), copy)
 
     def expose(self) -> None:
@@ -316,7 +316,7 @@ class ScopeMirror:
             self.store.changed(self.scope, key)
 
     def _regraft(self, key: Any) -> None:
-        """Put the parts that code holds into a new version of a value, where they are unchanged."""
+        """Reinsert the unchanged parts that Python code holds into a value's new version."""
         if (references := self.references.get(key)) is None:
             return
         for keys in sorted(references.by_path, key=len):
@@ -342,7 +342,7 @@ class ScopeMirror:
         self.store.changed(self.scope, key)
 
     def lead(self, source: Replica, key: Any, *, is_set: bool, is_new: bool) -> None:
-        """Note that an engine has used a value, or set it, and kept the result."""
+        """Mark an engine as ahead for a key: it has used or set the value without sending it."""
         self.ahead[key] = source
         for replica in self.replicas:
             if replica is not source:

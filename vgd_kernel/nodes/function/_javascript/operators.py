@@ -186,7 +186,7 @@ def element(value: Any, index: Any) -> Any:
 
 
 def place(value: Any) -> Any:
-    """Return an object in which a property may be set."""
+    """Return the value if it is a plain object, whose properties can be assigned."""
     if value.__class__ is not dict:
         raise UncertainError
     return value

@@ -72,7 +72,7 @@ class Replica:
         mirror.replicas.append(self)
 
     def refresh(self, keys: Collection[str] | None) -> None:
-        """Queue what the engine lacks of some keys, or of all."""
+        """Queue the engine's missing updates for some keys, or for all if ``keys`` is None."""
         mirror = self.mirror
         mirror.store.reload(mirror.scope, keys)
         if mirror.is_exposed:
@@ -244,7 +244,7 @@ class Replica:
         return key in self.lossy and key in self.mirror.shared and key not in self.stale
 
     def exact(self, key: Any) -> Any:
-        """Return a value with its types; if they cannot be fetched, one that no store accepts."""
+        """Fetch a value with its JavaScript types; on failure, return an unstorable placeholder."""
         with suppress(VgdError):
             self.refresh((key,))
             if self.engine.isolates and (text := self._request("exact", key)):
@@ -397,7 +397,7 @@ class Replicas:
         (self.bridge.isolate or self.bridge).replicas.contended.add(key)
 
     def fetch_later(self) -> None:
-        """Make sure that changes in place reach persistent stores without being asked for."""
+        """Schedule a fetch, so that in-place changes reach persistent stores."""
         if self._timer is None:
             self._timer = asyncio.get_running_loop().call_later(self._pause_s, self._fetch_all)
 
@@ -432,7 +432,7 @@ class NodeContexts:
         self._seed_fingerprint = fingerprint(self._seed)
 
     def refresh(self, node: str) -> None:
-        """Queue what the engine lacks of the values that the code may use."""
+        """Queue the engine's missing updates for the values that the code may use."""
         for replica, keys in self._uses:
             replica.refresh(keys)
         for replica in self._engine.linking if self._uses else ():

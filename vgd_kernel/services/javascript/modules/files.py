@@ -116,7 +116,7 @@ def _access(path: str, mode: int) -> None:
 
 
 def _folder(prefix: str) -> str:
-    """Make a folder whose name is a prefix and six characters."""
+    """Implement ``fs.mkdtemp``: create a folder named with a prefix and six random characters."""
     temporary = tempfile.mkdtemp(dir=str(Path(f"{prefix}x").parent))
     name = prefix + Path(temporary).name[-6:]
     os.rename(temporary, name)  # noqa: PTH104 - its errors are reported
