@@ -33,7 +33,7 @@ class DeploymentSandboxes:
         return self._store[SandboxTable].put(f"deployment:{name}", choice)
 
     def subject(self, revision: Revision) -> Subject:
-        """Return a revision as `Access` takes it."""
+        """Convert a revision to the `Subject` that `Access` applies its rules to."""
         name, origin = revision.deployment, revision.origin
         choice = self.choice(name)
         return Subject("deployments", name, origin.folder, revision.flow, choice, origin.by_guest)
@@ -42,7 +42,7 @@ class DeploymentSandboxes:
         return self.access.describe(self.subject(revision))
 
     def types_of(self, revision: Revision, root: Path) -> Registry:
-        """Return the node types of a revision, with its folder's unless it is sandboxed."""
+        """Return a revision's node types, including its folder's own unless it is sandboxed."""
         if self.access.policy(self.subject(revision)).confined:
             return installed().without_folder()
         return installed().in_folder(root / revision.origin.folder, revision.flow, may_run=True)
@@ -50,7 +50,7 @@ class DeploymentSandboxes:
     def for_worker(
         self, revision: Revision, entries: list[Entry]
     ) -> tuple[list[Entry], dict[str, Any]]:
-        """Return a part of a revision and the ``sandbox`` of its order.
+        """Return the entries to send to a worker, and the ``sandbox`` field of their `Order`.
 
         The policy is also a node of the flow, which is all that a worker of release 0.2.0 reads.
         """

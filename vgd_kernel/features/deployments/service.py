@@ -511,7 +511,7 @@ class Deployments:
         return {**deployment, "warnings": warnings} if warnings else deployment
 
     async def origin_of(self, source: str | None, folder: str | None) -> Origin | None:
-        """Return the origin for `put` of the paths in a request; None when it has neither.
+        """Convert a request's paths to an `Origin` for `put`; None if both are missing.
 
         Paths are absolute or relative to the root folder. The folder defaults to that of the
         source. A flow from another machine or hub space, whose folder this server does not have,
@@ -687,7 +687,7 @@ class Deployments:
             await self.gateway.refresh(name)
 
     async def _changed(self, name: str, kind: DeployKind = "nodes") -> dict[str, Any]:
-        """Apply what is stored. Replicas that it removes first get time to empty their outboxes."""
+        """Apply the stored deployment, after letting surplus replicas empty their outboxes."""
         surplus = await self._surplus(name)
         self.gateway.leaving.update(surplus)
         try:
@@ -703,7 +703,7 @@ class Deployments:
         return self.describe(name)
 
     async def _surplus(self, name: str) -> dict[str, Link]:
-        """Return the links of the replicas with an outbox that the stored deployment lacks."""
+        """Return the links of the replicas that are being removed, if the flow has an outbox."""
         item, links = self.controller.machine.items.get(name), self.controller.links
         if item is None or name not in self._catalog or not self._catalog.get(name).has_outbox:
             return {}
@@ -863,7 +863,7 @@ class Deployments:
 
 
 async def _empty_outboxes(links: Mapping[str, Link], limit_s: float) -> dict[str, Waiting]:
-    """Wait while replicas empty their outboxes; return those that are held up, by place."""
+    """Wait while replicas empty their outboxes; return the stalled outboxes by location."""
 
     async def wait_for(id: str) -> dict[str, Waiting]:
         try:

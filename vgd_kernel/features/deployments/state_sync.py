@@ -49,7 +49,7 @@ def to_rows(values: Mapping[StateKey, bytes | None]) -> list[list[str | None]]:
 
 
 def from_rows(rows: Iterable[Any]) -> dict[StateKey, bytes | None]:
-    """Return the values of `to_rows`."""
+    """Decode the state values that `to_rows` encoded."""
     return {
         (str(store), str(scope), str(key)): None if data is None else base64.b64decode(data)
         for store, scope, key, data in rows
@@ -58,7 +58,7 @@ def from_rows(rows: Iterable[Any]) -> dict[StateKey, bytes | None]:
 
 @dataclass(slots=True)
 class _Unsent:
-    """The merged writes that wait for the link, and the servers that followed at the last one."""
+    """Merged state changes that are not sent yet, and the servers subscribed at the last write."""
 
     values: dict[StateKey, bytes | None] = field(default_factory=dict)
     pushes: tuple[Push, ...] = ()
@@ -144,7 +144,7 @@ class HostedState:
         confirmation.set()
 
     async def sent(self) -> None:
-        """Wait until the link has taken all that was written."""
+        """Wait until all state changes have been passed to the link."""
         if self._sending is not None:
             await asyncio.shield(self._sending)
 
@@ -158,7 +158,7 @@ class HostedState:
             await self._confirmation.wait()
 
     async def _stored(self) -> bool:
-        """Return whether the last checkpoint is where the replica would restart from."""
+        """Return whether the last checkpoint is confirmed by a server or saved on this disk."""
         if self._unsent is None and self._confirmed >= self._checkpoint:
             return True
         if self._mirror is not None and not self._is_on_disk():

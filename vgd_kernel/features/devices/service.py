@@ -319,7 +319,7 @@ class Devices:
         return self.describe(name)
 
     async def forget_clones(self, name: str) -> Json:
-        """Clear the reports of clones; the machine that is connected, or the next, is original."""
+        """Clear the clone reports, and treat the connected (or next) machine as the original."""
         async with self._saving:
             record = self._record(name)
             original = record.card.fingerprint if self._open_links(name) else ""

@@ -96,7 +96,7 @@ class EmbeddingChoice:
 
 
 class Query(NamedTuple):
-    """Another wording of a question; its scores are added with this weight."""
+    """An alternative phrasing of a question; its scores are added with this weight."""
 
     text: str
     vector: Any
@@ -139,13 +139,13 @@ class Store(Protocol):
         model: str = "",
         are_files: bool = False,
     ) -> dict[str, int]:
-        """Replace what a collection has of the sources of these documents; return the counts."""
+        """Replace the stored chunks of these documents' sources; count the sources by outcome."""
 
     def remove(self, collection: str, sources: Sequence[str]) -> int:
         """Remove sources; return how many there were."""
 
     def namesakes(self, collection: str, source: str) -> list[str]:
-        """Return the uploads, of any folder, that have the file name of an upload."""
+        """Return the uploads in any folder that have the same file name as ``source``."""
 
     def files(self, collection: str, folder: str) -> list[str]:
         """Return the sources that were loaded from a path, or from below it."""

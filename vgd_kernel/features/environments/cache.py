@@ -90,7 +90,7 @@ class Cache:
         return digest
 
     def receive(self, digest: str, size: int, offset: int, data: bytes) -> int:
-        """Add a chunk to a file if it is the next one, and return how many bytes are here."""
+        """Append a chunk to a partial file if it is the next one; return the bytes received."""
         received = self.entry("work", digest)
         with locked(self.folder / "lock"):
             if not received.exists() and self.has(digest):

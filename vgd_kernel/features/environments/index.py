@@ -119,7 +119,7 @@ async def _compile(
 
 
 def _refuse_unknown_extras(requirements: Sequence[str], messages: str) -> None:
-    """Raise where uv only warns, except for the mistakes of a dependency."""
+    """Raise for an unknown extra in the flow's own requirements; uv only warns about it."""
     for pinned, name, extra in _UNKNOWN_EXTRA.findall(messages):
         for each in map(Requirement, requirements):
             if canonicalize_name(each.name) == name and extra in map(

@@ -37,7 +37,7 @@ class Package(msgspec.Struct, frozen=True):
 
 
 class Lock(msgspec.Struct, frozen=True):
-    """The packages that satisfy some requirements, on ``python`` and newer; unset means any."""
+    """The pinned packages for some requirements; ``python`` is the minimum version, if set."""
 
     requirements: tuple[str, ...] = ()
     packages: tuple[Package, ...] = ()

@@ -25,7 +25,7 @@ _PLACED = ".vgd-files.json"
 
 
 class Prepared:
-    """The entries of a bundle in a cache. All but `build` blocks, and raises `PackageError`.
+    """A bundle's folders in the cache. Methods raise `PackageError`, and all but `build` block.
 
     Attributes:
         packages: The folder of its packages, which equal locks share; None if none are needed.
@@ -106,7 +106,7 @@ class Prepared:
         return [n for n, digest in files if not n.endswith(".py") and _digest(folder / n) != digest]
 
     def place(self, folder: Path) -> None:
-        """Update the files in a working folder; one that no revision has changed stays as it is."""
+        """Update a working folder's files, except those that the new revision does not change."""
         before: dict[str, str] = {}
         try:
             with locked_folder(folder):

@@ -19,7 +19,7 @@ class PackageError(FlowError):
 
 
 def find_uv() -> str:
-    """Return the path of the program.
+    """Return the path of the uv executable.
 
     Raises:
         PackageError: It is not installed.
@@ -37,7 +37,7 @@ def find_uv() -> str:
 
 
 def has_uv() -> bool:
-    """Return whether it is installed; the small install and the worker images lack it."""
+    """Return whether uv is installed; the small install and the worker images lack it."""
     with suppress(PackageError):
         return bool(find_uv())
     return False

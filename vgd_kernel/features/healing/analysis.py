@@ -1,4 +1,4 @@
-"""The analyze phase: turns the readings of each round into symptoms with possible remedies. Pure.
+"""The analyze phase: turns each round's readings into symptoms with possible remedies. No I/O.
 
 A symptom must persist, in rounds and in seconds, so a burst does not count. Anything unmeasured is
 neither present nor absent: a metric that vanishes neither opens nor closes an incident.
@@ -270,7 +270,7 @@ def _regression(flow: FlowReading, copy: ReplicaReading, node: str, failing: Fai
 
 
 def _stuck(flow: FlowReading, copy: ReplicaReading, node: str, failing: Failing) -> Symptom:
-    """A node counts as sick only when it fails on every message, and on a broken resource."""
+    """Return a node's symptom; restarts are safe only if a broken resource fails every message."""
     assert copy.nodes is not None, "only measured nodes fail"
     key, cause = _key(flow, "errors", node), copy.nodes[node].cause
     if cause == "input":

@@ -1,4 +1,4 @@
-"""Classifies an error as caused by bad input or by a broken node. Pure."""
+"""Classifies an error as caused by bad input or by a broken node. No I/O."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _VALUE_ERRORS = (MessageError, TypeError, LookupError, ValueError, AttributeErro
 
 
 def cause_of(error: str | BaseException) -> Cause:
-    """Return ``node`` for a broken resource, which a restart opens again; ``input`` for a value.
+    """Return ``node`` for a broken resource that a restart reopens, or ``input`` for a bad value.
 
     >>> cause_of(KeyError("reading")), cause_of(BrokenPipeError(32, "Broken pipe")), cause_of("no")
     ('input', 'node', 'unknown')

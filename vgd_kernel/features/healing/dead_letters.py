@@ -83,7 +83,7 @@ class DeadLetterQueues:
             self._warn_if_full(flow)
 
     def _store(self, flow: str, copy: str, letters: list[Json]) -> None:
-        """Skip known letters: a replica's restart brings back those of its last checkpoint."""
+        """Store dead letters, skipping duplicates that a restart restored from a checkpoint."""
         known, keys = set(self._stored), [letter.pop("key", "") for letter in letters]
         new = [letter for letter, key in zip(letters, keys, strict=True) if key not in known]
         self._tables.add_messages(flow, [completed(each) | {"copy": copy} for each in new])

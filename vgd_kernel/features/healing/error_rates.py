@@ -1,4 +1,4 @@
-"""Distinguishes a node that has stopped working from one for which errors are normal. Pure.
+"""Distinguishes a node that has stopped working from one for which errors are normal. No I/O.
 
 Only uncaught errors count. A node is suspected only against a healthy track record: its own, or
 that of the previous revision for a new node. Rounds without messages are no evidence either way.

@@ -1,4 +1,4 @@
-"""Forecasts when a resource will reach its limit, and the capacity of the cluster. Pure.
+"""Forecasts when a resource will reach its limit, and the capacity of the cluster. No I/O.
 
 The slope and its range are those of `vgd_kernel.model.units.trends`. A forecast is urgent only when
 even the flattest slope of the range reaches the limit soon.

@@ -1,4 +1,4 @@
-"""The plan phase's safety limits: orders remedies, and decides which need approval. Pure."""
+"""The plan phase's safety limits: orders remedies, and decides which need approval. No I/O."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def mode_of(rules: Rules, flow: str, step: Step) -> Mode:
 
 
 def in_order(steps: Iterable[Step], key: Key, history: History) -> list[Step]:
-    """Return steps by their chance to help: by this subject's incidents first, then by all."""
+    """Sort steps by their past success rate for this subject, and then for all subjects."""
 
     def chances(step: Step) -> tuple[float, float]:
         alike = [
@@ -54,7 +54,7 @@ def in_order(steps: Iterable[Step], key: Key, history: History) -> list[Step]:
 
 
 def _chance(outcomes: Sequence[bool]) -> float:
-    """Laplace's rule of succession: one half without experience."""
+    """Estimate a success rate by Laplace's rule of succession; it is 0.5 without data."""
     return (sum(outcomes) + 1) / (len(outcomes) + 2)
 
 

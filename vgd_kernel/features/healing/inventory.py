@@ -128,7 +128,7 @@ def _in_memory(plan: NodePlan, node: str) -> Iterator[str]:
 
 
 def _parsed(code: str) -> tuple[ast.Module, list[ast.stmt]]:
-    """Return Python code, and the statements that run once because it is a module."""
+    """Return the syntax tree, and its top-level statements if the code defines ``handle``."""
     try:
         tree = parse_python(code)
     except (SyntaxError, ValueError):  # the node does not run

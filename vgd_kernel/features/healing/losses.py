@@ -1,4 +1,4 @@
-"""The data that each remedy destroys when it is applied or undone. Pure.
+"""Determines which data each remedy destroys when it is applied or undone. No I/O.
 
 A step with any loss is only proposed, whatever the rules allow (`guards.objection`). Unknown data
 counts as a loss.

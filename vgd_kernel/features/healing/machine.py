@@ -168,7 +168,7 @@ class Healer:
         return next(((incident, a) for a in actions if incident and a.id == id), None)
 
     def handle(self, event: Event) -> list[Effect]:
-        """Return what is to be done, in order."""
+        """Handle an event, and return its effects in order."""
         self._time = event.time
         match event:
             case Round():
@@ -303,7 +303,7 @@ class Healer:
         yield from self._set_attention(incident, "" if is_contained else why)
 
     def mode_of(self, flow: str, step: Step) -> Mode:
-        """Return what the rules say of a step."""
+        """Return the mode that the healing rules set for a step."""
         return mode_of(self.rules, flow, step)
 
     def _objection(self, step: Step, key: Key, findings: Findings) -> str:

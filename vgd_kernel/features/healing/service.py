@@ -159,7 +159,7 @@ class Healing:
             await self.quarantine.count()  # a deployment was removed, and its list with it
 
     def _post(self, event: machine.Event) -> list[tuple[Action, asyncio.Task[None]]]:
-        """Hand an event to the healer; return the actions that it began."""
+        """Pass an event to the healer; return the actions that it started."""
         begun = []
         for effect in self._healer.handle(event):
             if isinstance(effect, machine.Changed):

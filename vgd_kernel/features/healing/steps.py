@@ -1,4 +1,4 @@
-"""Builds the concrete step for each remedy, and picks the one that a user requests. Pure.
+"""Builds the concrete step for each remedy, and picks the one that a user requests. No I/O.
 
 A builder returns None where its remedy does not apply. A step is *safe* if it overrides no choice
 of the flow's author. `losses` adds the data that it destroys.
@@ -99,7 +99,7 @@ def raise_limit(copy: ReplicaReading, tab_id: str = "") -> Step | None:
 
 
 def pause_source(copy: ReplicaReading, tab_id: str = "") -> Step | None:
-    """Let the sources of a tab wait, as they do when its queue is full."""
+    """Pause the sources of a tab, as backpressure does when its queue is full."""
     tab = next((t for t in copy.tabs if tab_id in ("", t.id) and t.policy == "wait"), None)
     if tab is None:
         return None
@@ -120,7 +120,7 @@ def set_aside() -> Step:
 
 
 def roll_back(flow: FlowReading, *, is_safe: bool = False) -> Step | None:
-    """Deploy the last good revision again; never safe for one that is settled."""
+    """Deploy the last good revision again; never safe once the current revision is settled."""
     if flow.last_good is None:
         return None
     return Step(

@@ -212,7 +212,7 @@ def _newest(answers: list[list[Json]], count: int) -> list[list[Json]]:
 
 
 def _lookups(copies: list[Any], answers: list[list[Json]]) -> Iterator[tuple[Any, list[str]]]:
-    """Yield each replica with the messages that may have passed it; none passes two devices."""
+    """Yield each replica with the message IDs to look up there; no message visits two devices."""
     ids: defaultdict[str, set[str]] = defaultdict(set)
     for copy, parts in zip(copies, answers, strict=True):
         ids[copy.device].update(part["id"] for part in parts)

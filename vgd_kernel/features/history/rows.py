@@ -1,4 +1,4 @@
-"""Flattens history responses into rows, for tables in Python and on the command line."""
+"""Helpers for the history CLI and notebook API: builds table rows, and picks a job's last run."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -31,7 +31,7 @@ def comparison_row(row: Mapping[str, Any]) -> Json:
 
 
 def last_run(runs: Sequence[Mapping[str, Any]], *states: str) -> str:
-    """Return the id of the newest run that has started, or of the newest in one of some states.
+    """Return the ID of the newest started run, or of the newest run in one of ``states``.
 
     Raises:
         FlowError: There is none.

@@ -31,7 +31,7 @@ _LAYOUT = frozenset({
 
 @dataclass(frozen=True, slots=True)
 class _Loaded:
-    """A source with the data of one node, which was read off the loop."""
+    """A data source with one node's data, loaded beforehand so that it does not block the loop."""
 
     data: NodeData | None
 
@@ -218,7 +218,7 @@ class _Pins:
         return origins or ([id] if is_pinnable and self._is_whole(id) else None)
 
     def feed(self, id: str, seen: set[str]) -> None:
-        """Pin what leads to a node, apart from the nodes in ``seen``."""
+        """Pin the upstream outputs that reproduce a node's input, skipping nodes in ``seen``."""
         wires = [wire for wire in self.graph.incoming.get(id, ()) if wire[0] not in seen]
         for sender, port in wires:
             origins = self._origins(sender, seen)

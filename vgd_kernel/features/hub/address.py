@@ -1,7 +1,7 @@
 """Derives a JupyterHub's bind URL and public URL from its configuration.
 
-JupyterHub has two ways to say it: ``bind_url``, or ``ip``, ``port`` and ``base_url``. If any of the
-three is set, it rebuilds ``bind_url`` from all three, and the default of ``ip`` is every address.
+The address is set by ``bind_url``, or by ``ip``, ``port`` and ``base_url``. If any of those three
+is set, JupyterHub rebuilds ``bind_url`` from all three, and ``ip`` defaults to all interfaces.
 So ``base_url`` beside a ``bind_url`` on loopback would open the hub to the network.
 """
 

@@ -79,7 +79,7 @@ def _definitions(
 
 
 def steps_of(file: Path, text: str, root: Path) -> list[Path]:
-    """Return the notebooks, flows and modules below a root that a file with this text runs."""
+    """Return the notebooks, flows and modules below ``root`` that a file's content refers to."""
     suffixes = (".ipynb", ".json", ".py")
     used = (path for path in used_files(file, text, root) if path.suffix in suffixes)
     return sorted(path for path in used if path.resolve().is_relative_to(root.resolve()))

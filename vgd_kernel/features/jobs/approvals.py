@@ -245,7 +245,7 @@ class Approvals:
         return text
 
     def _unchanged_jobs(self, path: str, may_schedule: bool) -> list[Job]:
-        """Return the jobs whose approved code a save would change, as far as that matters."""
+        """Return the jobs that a save affects; for a user who may schedule, only unchanged ones."""
         file, jobs = Path(os.path.realpath(self._root / path.strip("/"))), []
         for job in (row.job for row in self._jobs.all()):
             target, approval = self._root / job.target, self._table.get(job.id)
@@ -373,7 +373,7 @@ def file_digest(file: Path) -> str:
 
 
 def used_files(target: Path, text: str, root: Path) -> set[Path]:
-    """Return the modules, scripts, flows and notebooks that a content of a target seems to use."""
+    """Return the modules, scripts, flows and notebooks that a target's ``text`` seems to use."""
     files, pending = {target}, [(target, text)]
     while pending:
         file, content = pending.pop()

@@ -1,4 +1,4 @@
-"""Scheduling rules for missed due times, overlapping runs and retries. Pure."""
+"""Scheduling rules for missed due times, overlapping runs and retries. No I/O."""
 
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass

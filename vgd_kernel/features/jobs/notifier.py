@@ -94,7 +94,7 @@ class Notifier:
         await asyncio.to_thread(self._write_problem, notice, problem)
 
     def _write_problem(self, notice: Notice, problem: str) -> None:
-        """Report a problem to the job's owner, in the run's record and its log; empty: none."""
+        """Write a delivery problem to the run's record and log; an empty one clears the record."""
         if problem and notice.run.folder:
             log = self._root / notice.run.folder / LOG
             with (

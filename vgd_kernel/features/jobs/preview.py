@@ -104,7 +104,7 @@ def in_words(trigger: Trigger) -> str:
 
 @lru_cache
 def _cron_in_words(text: str) -> str:
-    """Return a cron text in words; one that the library has none for stays as it is."""
+    """Describe a cron expression in words, or return it unchanged if the library cannot."""
     cron = read_cron(text)
     *fields, year = cron.fields
     fields[3] = fields[3].replace("?", "*")
@@ -168,7 +168,7 @@ MAX_RUNS = 5000
 
 
 class Calendar:
-    """Looks up past and upcoming runs by time; ``now`` adds its progress to a run."""
+    """Looks up past and upcoming runs by time; the callback ``now`` adds a run's progress."""
 
     def __init__(
         self, store: Store, now: Callable[[JobRun], JobRun], clock: Callable[[], float]

@@ -94,13 +94,13 @@ def notebook_page(title: str, notebook: bytes) -> bytes:
 
 
 def _is_for_readers(cell: Any) -> bool:
-    """Leave out papermill's marks of a failure, and raw cells."""
+    """Return False for papermill's failure markers and for raw cells."""
     tags = cell.metadata.get("tags", ())
     return cell.cell_type != "raw" and "papermill-error-cell-tag" not in tags
 
 
 def _is_shown(output: Any) -> bool:
-    """Leave out tracebacks and warnings, which quote the code, and what needs a kernel."""
+    """Return False for tracebacks and warnings, which quote code, and outputs needing a kernel."""
     if "data" in output:
         return bool(output.data.keys() & {PLOTLY, *_SHOWN})
     return bool(output.output_type != "error" and output.get("name") != "stderr")

@@ -1,4 +1,4 @@
-"""The queue of job runs, with concurrency limits. Pure: the caller passes the time.
+"""The queue of job runs, with concurrency limits. No I/O; the caller passes the time.
 
 A run starts when its time has come and both the overall and its job's limit allow it. Runs start in
 order, but a blocked run does not hold up others.
@@ -103,7 +103,7 @@ class RunQueue:
         return None
 
     def _is_awaited(self, waiting: QueuedRun) -> bool:
-        """Return whether an active run waits for this one, or for one that this one holds up."""
+        """Return whether an active run waits for this run, or for a run that this retry blocks."""
         return waiting.awaited or (
             waiting.is_retry
             and any(each.awaited and each.job == waiting.job for each in self._waiting.values())

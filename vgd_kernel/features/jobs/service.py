@@ -423,7 +423,7 @@ class Schedule:
         return await self._topics.happened(topic, value)
 
     async def _check_waiting(self, job: Job, within: str) -> None:
-        """Refuse a run that a run of the same job waits for, itself or through other jobs."""
+        """Refuse to run a job from within its own run, directly or through other jobs."""
         while within and (outer := await asyncio.to_thread(self._store[RunTable].get, within)):
             if outer.job == job.id:
                 text = (

@@ -1,4 +1,4 @@
-"""Computes due times from cron expressions with time zones, intervals and single dates. Pure."""
+"""Computes due times from cron expressions with time zones, intervals and single dates. No I/O."""
 
 import math
 from datetime import datetime, tzinfo

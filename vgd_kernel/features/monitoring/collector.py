@@ -125,7 +125,7 @@ class ClusterSamples:
     """The source of samples for all deployments and workers; it starts no worker."""
 
     def __init__(self, deployments: Deployments, leftovers: list[Sample] | None = None) -> None:
-        """``leftovers`` gets what replaced revisions and replicas counted after their samples."""
+        """``leftovers`` collects the unsampled final counts of replaced revisions and replicas."""
         self.described: list[Json] = []  # the deployments of the last round
         self._deployments = deployments
         self._leftovers = [] if leftovers is None else leftovers
@@ -196,7 +196,7 @@ class ClusterSamples:
         return samples
 
     def _of_replica(self, id: str, run: Json) -> list[Sample]:
-        """Return a replica's samples; those of the last round if only its age has changed."""
+        """Return a replica's samples, reusing the last round's if only its age has changed."""
         before, samples = self._known.get(id, ({}, []))
         if before | {"counted_s": run["counted_s"]} == run:
             samples[0] = samples[0]._replace(value=run["counted_s"])

@@ -13,7 +13,7 @@ BUILTIN = Path(__file__).with_name("alerting") / "rules.yaml"
 
 
 def read_rule_file(path: Path) -> tuple[list[Rule], list[str]]:
-    """Return the rules of a file, and why each of the others is left out.
+    """Return the valid rules of a file, and the reason for each one that was skipped.
 
     Raises:
         FlowError: It cannot be read, or is no rule file.

@@ -30,7 +30,7 @@ DeviceState = Literal["healthy", "pending", "failed", "offline"]
 
 @dataclass(frozen=True, slots=True)
 class DeviceHealth:
-    """A device's health: with the change if it is released, otherwise without."""
+    """A device's health, whether or not the change has been released to it yet."""
 
     state: DeviceState
     reason: str = ""

@@ -52,7 +52,7 @@ class EditorHandler(VGDHandler):
         self.answer({"value": value})
 
     async def _folder(self, source: Any) -> RunFolder | None:
-        """Return the folder of the flow file that a form belongs to, as a deployment has it."""
+        """Return the folder that a deployment of the flow file ``source`` would run in."""
         if not isinstance(source, str):
             return None
         deployments = (await self.platform())[Deployments]

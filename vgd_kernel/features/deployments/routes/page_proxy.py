@@ -170,7 +170,7 @@ class PageProxy(websocket.WebSocketHandler):
         return upstream, URL(f"{upstream.url}{self._path}{query}", encoded=True)
 
     def _may_come_by_the_hub(self) -> bool:
-        """Reject browsers that come through the hub's service, which drops the sandbox header."""
+        """Refuse hub users without ``deployments:run``, since the hub drops the sandbox header."""
         try:
             person = json.loads(self.request.headers.get(HEADER, "null"))
             return person is None or "deployments:run" in person["permissions"]

@@ -147,7 +147,7 @@ def _origin(host: str, port: int) -> str:
 
 
 def below_root(listening: Mapping[str, Any], path: str) -> str:
-    """Return a path of a flow as its port serves it."""
+    """Prefix a flow's URL path with the root path of its HTTP server."""
     root = str(listening["root"]).strip("/")
     return f"/{root}{path}" if root else path
 

@@ -99,13 +99,13 @@ class DeploymentTable:
         self.secrets = SecretStore(database.path.parent / "secrets", installed())
 
     def take_out(self, name: str, flow: list[Entry]) -> list[Entry]:
-        """Return a flow as a revision of a deployment holds it; see `SecretStore.take_out`."""
+        """Return a flow with references in place of its secrets; see `SecretStore.take_out`."""
         return self.secrets.take_out(flow, _scope(name))
 
     def _secretless(
         self, name: str, flow: list[Entry], environment: Mapping[str, str]
     ) -> tuple[list[Entry], dict[str, str]]:
-        """Return the flow and variables without secrets, once a quorum of servers has those."""
+        """Return the flow and variables without secrets, once a quorum has stored the secrets."""
         flow, references = self.secrets.take_in(
             _scope(name),
             lambda intake: ([intake.entry(each) for each in flow], intake.variables(environment)),
@@ -234,7 +234,7 @@ class DeploymentTable:
     def change_flows(
         self, node_type: str, change: Callable[[Revision], list[Entry]]
     ) -> dict[str, list[int]]:
-        """Replace the flow of each revision with a type of node, when files that it names move.
+        """Rewrite the flow of each revision that uses a node type, after its files have moved.
 
         Returns:
             For each deployment that changed, the revisions that did.

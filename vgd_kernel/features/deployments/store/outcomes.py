@@ -44,7 +44,7 @@ class OutcomeTable:
             )
 
     def seed_copy(self, copy: str, model: str) -> None:
-        """Give a replica that is yet to start the stored contexts of another.
+        """Copy the stored contexts of the replica ``model`` to one that has not started yet.
 
         Names that start with a colon are not context stores
         (`vgd_kernel.engine.state.change_tracker`). They hold node states and messages, which both

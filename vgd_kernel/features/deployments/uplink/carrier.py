@@ -34,7 +34,7 @@ _TLS_HANDSHAKE = 0x16
 
 
 class _Carrier(asyncio.Protocol, asyncio.Transport):
-    """The protocol of a TCP connection, and the transport of the streams inside it."""
+    """An asyncio protocol for the TCP connection, and a transport for the decrypted stream."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -223,7 +223,7 @@ class _Dialed(_Carrier):
 
 @contextlib.asynccontextmanager
 async def listening(host: str, port: int, services: Mapping[str, Service]) -> AsyncIterator[int]:
-    """Serve subprotocols for the block, and yield the port; plain TLS goes to `JOIN`.
+    """Serve WebSocket subprotocols in a context that yields the port; plain TLS goes to `JOIN`.
 
     Raises:
         OSError: The port is taken.

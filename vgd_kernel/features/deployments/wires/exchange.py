@@ -1,4 +1,4 @@
-"""`Exchange`: a worker's single port for sending messages to other workers and receiving theirs."""
+"""`Exchange`: a worker's single port for exchanging flow messages with other workers."""
 
 from __future__ import annotations
 

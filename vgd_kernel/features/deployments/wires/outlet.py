@@ -215,7 +215,7 @@ class Outlet:
         return self._waiting.head(self.settled + count, self._bounds.group_bytes)
 
     def in_hand(self) -> tuple[int, int, int]:
-        """Return `settled`, the last message in flight, and the crashes that these have seen."""
+        """Return `settled`, the number of the last message in flight, and their crash count."""
         deaths = self._suspects[-1].deaths if self._suspects else 0
         return self.settled, self._sent.batches[-1].last if self._sent.batches else 0, deaths
 

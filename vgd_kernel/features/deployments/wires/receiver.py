@@ -107,7 +107,7 @@ class Receiver:
         self._take(messages[take.skip :], done)
 
     def _borrow(self, take: Take, name: int, request: HttpRequest) -> HttpResponse:
-        """Return a response whose answer goes back along the wire, once."""
+        """Return a proxy HTTP response that sends its first answer back along the wire."""
         answered = False
 
         def deliver(status: int, headers: Sequence[tuple[str, str]], body: Body) -> bool:

@@ -381,7 +381,7 @@ class RunWires:
                 self._run.send_all(target, (copied,))  # `send` would sample it again
 
     def when_safe(self, call: Callable[[], None]) -> None:
-        """Call once all that was sent over wires until now is on disk, or acknowledged."""
+        """Call back once everything sent over wires so far is on disk or acknowledged."""
         self._when_forwarded(call)
 
     def _when_forwarded(self, done: Callable[[], None], *, shifts: bool = True) -> None:

@@ -168,7 +168,7 @@ class Shift:
                 call()
 
     def when_safe(self, call: Call) -> bool:
-        """Call when all it was given is handled or in the wire's log; False if it is already."""
+        """Call back once all messages so far are handled or logged; False if they already are."""
         if self._held:
             self._waiters.append(call)
             return True

@@ -129,7 +129,7 @@ class LoopSocket:
 
 
 def _prepare(socket: zmq.Socket[bytes], keys: CurveKeys) -> None:
-    """Set what both ends have in common."""
+    """Set the keys, heartbeats and queue limits that both ends use."""
     socket.curve_publickey, socket.curve_secretkey = keys.public, keys.secret
     socket.heartbeat_ivl = HEARTBEAT_MS
     socket.heartbeat_timeout = SILENT_MS

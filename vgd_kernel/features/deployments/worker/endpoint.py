@@ -1,4 +1,4 @@
-"""The worker's end of a link, which authenticates servers and executes their requests.
+"""The worker's RPC endpoint, which authenticates servers and executes their requests.
 
 A request is ``{"id", "op", ...}``, and its response ``{"id", "result"}`` or ``{"id", "error"}``.
 The worker also pushes ``{"push", "name", "epoch", ...}``, where ``push`` is one of ``records``,

@@ -70,6 +70,6 @@ def check_json_object(text: str, name: str) -> None:
 
 
 def part_of(msg: Message, name: str) -> Mapping[str, Any]:
-    """Return an object that an earlier node has left in a message, or an empty one."""
+    """Return ``msg[name]`` if it is a mapping, or else an empty one."""
     value = msg.get(name)
     return value if isinstance(value, Mapping) else {}

@@ -48,6 +48,6 @@ def skip_file(ctx: Context, msg: Message, error: VgdError) -> None:
 
 
 def unread_status(skipped: Sized, gaps: Sized) -> str:
-    """Return the end of a status, which counts the files that were not read in full."""
+    """Return a status suffix that counts the skipped and the incompletely read files."""
     counts = {"skipped": len(skipped), "incomplete": len(gaps)}
     return "".join(f", {count:,} {name}" for name, count in counts.items() if count)

@@ -206,7 +206,7 @@ async def grade(
 
 
 def alternatives(value: Any) -> list[str]:
-    """Return what a case expects as a list of texts."""
+    """Convert a test case's expected value or values to a list of nonempty strings."""
     values = value if isinstance(value, (list, tuple)) else [value]
     return [str(each) for each in values if each is not None and each == each and str(each).strip()]
 

@@ -293,7 +293,7 @@ class LoadHandler:
         return self._plan_path(root, changed if is_change else root, may_be_gone="event" in msg)
 
     def _plan_path(self, root: Path, path: Path, *, may_be_gone: bool) -> Plan:
-        """Return the plan for a path, which is the node's own or a change below it."""
+        """Plan what to read for the node's own path, or for a changed path below it."""
         is_folder = os.path.isdir(path)  # noqa: PTH112 - pathlib raises for a name that is too long
         is_missing = not os.path.exists(root)  # noqa: PTH110 - as above
         if is_missing and (not may_be_gone or path != root):

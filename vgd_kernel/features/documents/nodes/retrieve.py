@@ -165,7 +165,7 @@ class Retriever:
         self._client = model_client(ctx, config.model) if config.model else None
 
     async def work(self, msg: Message) -> list[list[Message]]:
-        """Return the messages for the output; those of a list keep its id, unlike *split*'s."""
+        """Return the output messages; unlike with *split*, a list's results keep its ID."""
         payload: Any = msg.get("payload")
         questions = payload.to_dict("records") if hasattr(payload, "columns") else payload
         if not isinstance(questions, list) or _is_vector(questions):
@@ -214,7 +214,7 @@ class Retriever:
     async def _search_with(
         self, attached: list[Document], msg: Message, query: dict[str, Any]
     ) -> list[Document]:
-        """Rank attached passages with the best stored ones; the best attached one gets a place."""
+        """Rank attached and stored passages together, always including the best attached one."""
         library, count, stored = self._library, self._config.count, []
         if query.get("model") and query["model"] != await library.model():
             raise FlowError(
@@ -260,7 +260,7 @@ class Retriever:
     async def _wordings(
         self, msg: Message, question: str, exchanges: list[list[Turn]]
     ) -> tuple[str, str, float]:
-        """Return what to search for, and a second wording with its weight."""
+        """Return the search text, an alternative phrasing, and the weight of that alternative."""
         if not exchanges or JUST_ATTACHED in msg:
             return question, "", 0
         if self._client is not None:

@@ -1,4 +1,4 @@
-"""The vector store node: indexes documents in a collection, without duplicates."""
+"""The vector store node: indexes documents without duplicates, and prunes deleted files."""
 
 from __future__ import annotations
 

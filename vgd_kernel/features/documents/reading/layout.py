@@ -28,7 +28,7 @@ Line = list[Span]
 
 
 class Layout:
-    """Takes the pages of one document in order, since a table may continue on the next."""
+    """Converts one document's pages to text, in order, since a table may span pages."""
 
     def __init__(self) -> None:
         self._header: Line = []

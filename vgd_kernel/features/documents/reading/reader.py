@@ -319,7 +319,7 @@ def decode(data: bytes, encoding: str = "") -> Decoded:
 
 
 def _guessed(data: bytes) -> Decoded:
-    """Decode by the likeliest encoding; valid UTF-8 is no guess, as no other text is by chance."""
+    """Decode with the detected encoding. Valid UTF-8 never occurs by chance, so it is no guess."""
     encoding = detect_encoding(data)
     try:
         return Decoded(data.decode(encoding), "" if encoding == "utf-8" else encoding)

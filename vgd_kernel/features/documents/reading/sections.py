@@ -9,7 +9,7 @@ MAX_HEADING = 200
 
 
 class Sections:
-    """Takes headings and blocks of text in their order."""
+    """Collects headings and text blocks in order, and builds one document per section."""
 
     def __init__(self) -> None:
         self._documents: list[Document] = []

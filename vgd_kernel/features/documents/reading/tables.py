@@ -1,4 +1,4 @@
-"""Reads CSV files and workbooks as one document per row, labeling values with column names."""
+"""Reads CSV files and workbooks as one document per row, with column names and number formats."""
 
 import csv
 import datetime
@@ -56,7 +56,7 @@ def _ends_in_quotes(text: str, separator: str) -> bool:
 
 
 def _regularity(text: str, separator: str) -> int:
-    """Return how many of the first rows have the same number of values, if that is not one."""
+    """Score a separator: how many of the first rows have the same number (2 or more) of columns."""
     try:
         rows = [row for row in islice(_rows(text[:65536], separator), _SAMPLE_ROWS) if row]
     except csv.Error:
@@ -170,7 +170,7 @@ _STYLES = (_pattern(".", ","), _pattern(",", "."))
 
 
 def typed_column(name: str, cells: Mapping[int, str]) -> dict[int, str | int | float]:
-    """Return the cells by row, numbers as numbers; the whole column decides what 1.234 is.
+    """Parse a column's numbers, by row; the whole column determines the decimal separator.
 
     >>> typed_column("price", {2: "1.234", 3: "9,5", 4: "n/a"})
     {2: 1234, 3: 9.5, 4: 'n/a'}

@@ -27,7 +27,7 @@ _ALL = "SELECT id FROM vgd_chunks WHERE collection = ?1"
 
 
 class Filter:
-    """A filter as a statement that gives the ids of the chunks that pass."""
+    """A metadata filter, compiled to an SQL query for the IDs of the matching chunks."""
 
     def __init__(self, collection: int, where: Mapping[str, Any]) -> None:
         """Translate a filter.
@@ -79,7 +79,7 @@ class Filter:
         return f"{_ALL} EXCEPT {matching}" if operator in ("$ne", "$nin") else matching
 
     def _comparison(self, sign: str, bound: str | float) -> str:
-        """Compare as numbers where both sides spell one, and otherwise only text with text."""
+        """Compare numerically if both sides parse as numbers, and otherwise only strings."""
         number = number_in(bound) if isinstance(bound, str) else bound
         as_text = f"value {sign} {self._bind(bound)}" if isinstance(bound, str) else "0"
         if number is None:
@@ -111,14 +111,14 @@ class Filter:
 
 
 def number_in(text: Any = None, /, *_: Any) -> int | float | None:
-    """Return the number that a text spells, if it does; in SQL this is ``vgd_number``."""
+    """Parse a string as a number, or return None; in SQL this is ``vgd_number``."""
     if not isinstance(text, str) or not _NUMBER.fullmatch(text):
         return None
     return float(text) if "." in text else int(text)
 
 
 def _spellings(value: str | float) -> list[str | float]:
-    """Return the stored values that equal a value of a filter."""
+    """Return all string and numeric forms that count as equal to a filter value."""
     if isinstance(value, bool):
         return [value, str(value), str(value).lower(), str(value).upper()]
     if isinstance(value, str):

@@ -28,7 +28,7 @@ class LangChainEmbedder:
     """Implements `documents.model.Embedder` by any of LangChain's ``Embeddings``."""
 
     def __init__(self, embeddings: Any, choice: EmbeddingChoice) -> None:
-        """Take an object with ``embed_documents`` and ``embed_query``, and what it stands for."""
+        """Wrap an object with ``embed_documents`` and ``embed_query``; ``choice`` names it."""
         self._embeddings = embeddings
         self._choice = choice
         inner = getattr(embeddings, "model", None) or getattr(embeddings, "model_name", None)

@@ -58,7 +58,7 @@ class Collection(NamedTuple):
 
     @property
     def revision(self) -> int:
-        """Grows with every change."""
+        """A number that increases with every change."""
         return self.additions + self.removals
 
 

@@ -40,7 +40,7 @@ MIN_PROBES = 8
 
 
 class SideIndex:
-    """An index of the rows `ids`.
+    """An approximate faiss index over the rows `ids`.
 
     Attributes:
         ids: The rows that it holds, ascending.
@@ -48,7 +48,7 @@ class SideIndex:
     """
 
     def __init__(self, index: Any, ids: Ids, trained_until: int) -> None:
-        """Take an index of faiss, the rows in it, and the newest row when it was trained."""
+        """Wrap a faiss index; ``trained_until`` was the newest row when it was trained."""
         self._trained_until = trained_until
         self._index = index
         self._plain = faiss.SearchParametersIVF(nprobe=index.nprobe)
@@ -146,7 +146,7 @@ class SideIndex:
 def _probes_needed(
     index: Any, queries: NDArray[np.float32], nearest: Ids, read: ReadVectors
 ) -> int:
-    """Return into how many lists a search must look to see nearly all true neighbours."""
+    """Return how many lists a search must probe to find nearly all true neighbors."""
     order = index.quantizer.search(queries, index.nlist)[1]
     depths: list[int] = []
     for lists, neighbours in zip(order, nearest, strict=True):

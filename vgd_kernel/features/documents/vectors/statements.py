@@ -27,7 +27,7 @@ _DISTANCES = """SELECT hidden FROM json_each(?) word, pragma_table_xinfo(word.va
 
 
 def unshadowed(connection: apsw.Connection, sql: str) -> str:
-    """Return a query in which ``distance`` means its alias; any other statement as it is."""
+    """Rename a query's ``distance`` alias if ``vec0`` would shadow it; other SQL is unchanged."""
     if "distance" not in sql.lower():
         return sql
     names = [_name(token) for token in _TOKEN.findall(sql) if not token.startswith(("--", "/*"))]
@@ -46,7 +46,7 @@ def _name(token: str) -> str:
 
 
 def bound(value: Any) -> Any:
-    """Return a parameter as SQLite takes it: a list of numbers or an array is a float32 vector."""
+    """Convert a parameter for SQLite; a list of numbers or an array becomes float32 bytes."""
     if isinstance(value, np.generic):
         return value.item()
     is_vector = isinstance(value, (list, tuple, np.ndarray))

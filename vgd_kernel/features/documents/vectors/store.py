@@ -62,7 +62,7 @@ class SqliteStore:
     """Implements `documents.model.Store`. Every method may raise `FlowError`."""
 
     def __init__(self, path: Path) -> None:
-        """Open a file, which is made when it is missing; ``:memory:`` is none."""
+        """Open or create the file; ``:memory:`` creates an in-memory store."""
         self.path = path
         self._lock = threading.RLock()
         self._nearest: dict[int, Nearest] = {}
@@ -110,7 +110,7 @@ class SqliteStore:
         model: str = "",
         are_files: bool = False,
     ) -> dict[str, int]:
-        """Replace what a collection has of the sources of these documents.
+        """Replace the stored chunks of these documents' sources.
 
         Args:
             collection: Made when it is new, with the model and the dimension of these vectors.
@@ -143,7 +143,7 @@ class SqliteStore:
         return counts
 
     def _writable(self, name: str, model: str, dimension: int) -> Collection:
-        """Return a collection; one that is new or empty takes this model and dimension."""
+        """Return a collection, creating it with this model and dimension if it is new or empty."""
         collection = self._find(name)
         if collection is not None and not collection.rows:
             self.drop(name)
@@ -155,7 +155,7 @@ class SqliteStore:
     def _remove_outdated(
         self, collection: int, source: str, chunks: dict[tuple[bytes, str], Chunk]
     ) -> str:
-        """Delete the rows that a source no longer has, and take those it still has off `chunks`."""
+        """Delete a source's outdated rows, and remove the unchanged ones from `chunks`."""
         rows: list[Any] = self._connection.execute(
             "SELECT id, hash, metadata, embedding FROM vgd_chunks "
             "WHERE collection = ? AND source = ?",
@@ -210,7 +210,7 @@ class SqliteStore:
             connection.execute(statement, (model, target.id))
 
     def _chunks(self, collection: Collection) -> Iterator[tuple[str, Chunk]]:
-        """Yield each chunk after the text that is embedded for it."""
+        """Yield (text to embed, chunk) for each chunk of a collection."""
         statement = """SELECT embedding, hash, source, metadata, heading, text FROM vgd_chunks
             WHERE collection = ?"""
         for chunk in map(Chunk._make, self._connection.execute(statement, (collection.id,))):
@@ -232,7 +232,7 @@ class SqliteStore:
         return removed
 
     def namesakes(self, collection: str, source: str) -> list[str]:
-        """Return the uploads, of any folder, that have the file name of an upload."""
+        """Return the uploads in any folder that have the same file name as ``source``."""
         if not source.startswith("upload:"):
             return []
         with self.using() as connection:
@@ -245,7 +245,7 @@ class SqliteStore:
             return [each for (each,) in rows]
 
     def _full_source(self, collection: str, source: str) -> str:
-        """Return the source that is meant; an upload may be named without its folder."""
+        """Resolve a source name, which may omit the folder of an upload."""
         uploads = [] if "/" in str(source) else self.namesakes(collection, str(source))
         if not uploads or source in uploads:
             return source
@@ -322,7 +322,7 @@ class SqliteStore:
         mode: SearchMode = "hybrid",
         also: Query | None = None,
     ) -> list[Document]:
-        """Return the best passages first; a text that several sources have comes once, citing all.
+        """Return the best passages first; identical texts are merged, and cite all their sources.
 
         Args:
             text: The question, for the search by words.
@@ -443,7 +443,7 @@ class SqliteStore:
         return self._passing(collection.revision, filter.sql, tuple(filter.parameters))
 
     def _select_passing(self, revision: int, statement: str, parameters: tuple[Any, ...]) -> Ids:
-        """Return the chunks that pass a filter; ``revision`` only invalidates the cache."""
+        """Return the chunks that match a filter; ``revision`` only invalidates the cache."""
         return np.unique(select_ids(self._connection, statement, parameters))
 
     def record(self, name: str, scores: Mapping[str, Any]) -> list[dict[str, Any]]:

@@ -85,7 +85,7 @@ class Matches(NamedTuple):
 
 
 def reported_scores(hits: Matches, distances: Mapping[int, float], depth: int) -> list[float]:
-    """Return the ``score`` of the first result, of the second, and so on.
+    """Return the ``score`` values to report for the results, highest first.
 
     Flows compare it with fixed numbers, so its scale does not depend on how `scores` ranks: it is
     FTS5's BM25, or with distances the reciprocal rank fusion of the best ``depth`` of each search.
@@ -103,7 +103,7 @@ def reported_scores(hits: Matches, distances: Mapping[int, float], depth: int) -
 def scores(
     question: str, hits: Matches, distances: Mapping[int, float], model: str
 ) -> dict[int, float]:
-    """Return the scores of chunks by their words, and by their distances from a model, if any."""
+    """Score chunks by their keyword matches, combined with their vector distances if any."""
     sums, whole = hits.sums, hits.whole
     weight = min(VECTOR_WEIGHT, MAX_VECTOR_IDF / whole)
     if len(ordered := sorted(distances.values())) >= LEAD_RANK:

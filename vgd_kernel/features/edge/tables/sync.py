@@ -34,7 +34,7 @@ logger = logging.getLogger(__name__)
 
 
 def progress(tables: TableFile) -> Json:
-    """Return the file and the last change of each table. Blocks."""
+    """Return the file ID and the number of the last change for each table. Blocks."""
     if not tables.schemas():
         return {}
     with tables.replica() as replica:
@@ -52,7 +52,7 @@ def cursors_for(tables: TableFile, peer: str, only: Collection[str] | None = Non
 
 
 def answer(tables: TableFile, cursors: Mapping[str, Any], max_characters: int = 0) -> Json:
-    """Return the changes that a peer has asked for, up to the first table with any. Blocks."""
+    """Return the changes that a peer requested, stopping at the first table with any. Blocks."""
     changes: Json = {}
     keys = {name: schema.key_text for name, schema in tables.schemas().items() if name in cursors}
     has_more = False

@@ -142,7 +142,7 @@ def _losses(side: Version, other: Version, cells: Mapping[str, Cell]) -> Iterato
 
 
 def _newest(conflicts: Iterable[Conflict]) -> tuple[Conflict, ...]:
-    """Return one entry for each write that lost; workers may have seen it lose against several."""
+    """Return one conflict per losing write, which may have lost against several others."""
     ordered = sorted(conflicts, key=lambda c: (_rank(c.winner), _rank(c.loser), c.column, c.kind))
     last = {(conflict.loser.stamp, conflict.column): conflict for conflict in ordered}
     return tuple(last[entry] for entry in sorted(last)[-MAX_CONFLICTS:])

@@ -45,7 +45,7 @@ def days_of(begin_s: float, end_s: float, now_s: float) -> tuple[str, str]:
 
 
 def new_day(day: str, space: str, kind: str, name: str) -> Day:
-    """Return a day on which nothing was used yet."""
+    """Return a ledger row for one day, with zero usage."""
     key = dict(zip(_KEY, (day, space, kind, name), strict=True))
     return {**key, **dict.fromkeys((*SUMS, *PEAKS), 0), "note": ""}
 

@@ -65,7 +65,7 @@ class Limits(BaseModel):
     disk: _Size | None = None
 
     def to_json(self) -> dict[str, float]:
-        """Return those that are set."""
+        """Return the limits that are set."""
         return self.model_dump(exclude_none=True)
 
 

@@ -32,7 +32,7 @@ Groups = Mapping[str, tuple[float, Sequence[psutil.Process]]]
 
 @dataclass(slots=True)
 class Budget:
-    """Processor time that a group has left. Pure."""
+    """The CPU time that a process group has left. No I/O."""
 
     cpu_s: float
     at_s: float

@@ -73,7 +73,7 @@ def hub_values(
 
 
 def main() -> None:
-    """Print them as JSON, which Helm reads like YAML."""
+    """Print the values as JSON, which Helm reads like YAML."""
     parser = argparse.ArgumentParser(
         prog="python -m vgd_server.hub.chart_values", description=__doc__
     )

@@ -111,7 +111,7 @@ def _reachable(address: str) -> str:
 
 
 def set_before(value: Any, kind: type = list) -> Any:
-    """Return the value that the file already set or appended, or an empty one."""
+    """Return a setting's value so far in the config file, or an empty ``kind``."""
     if isinstance(value, LazyConfigValue):
         return value.get_value(kind())
     return value if isinstance(value, kind) else kind()

@@ -64,7 +64,7 @@ class RoleDecision:
 
 
 def rule(space: str, work: WorkOwners, users: Mapping[str, HubUser]) -> RoleDecision:
-    """Decide from the hub's current users; a deleted user is listed with no permissions."""
+    """Decide what to stop in a space; ``users`` lists a deleted user with no permissions."""
 
     def person(name: str) -> str:
         return space if name == work.itself and not space.startswith(GROUP) else name

@@ -144,7 +144,7 @@ class Owners:
             posix.chown(self._files[space], user, group)
 
     async def renew(self, spaces: Iterable[str]) -> None:
-        """Renew the tokens of running spaces that have lived half of their time."""
+        """Renew the running spaces' tokens that are past half of their lifetime."""
         for space in spaces:
             if time.time() < self._due_s.get(space, math.inf):
                 continue

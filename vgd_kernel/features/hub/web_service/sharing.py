@@ -27,7 +27,7 @@ class Directory(Protocol):
     """Knows the users and groups of the hub."""
 
     async def left(self, spaces: Collection[str], /) -> list[str]:
-        """Return those of some users and ``@`` groups that the hub does not have."""
+        """Return the given users and ``@`` groups that do not exist in the hub."""
 
 
 class Watcher(Protocol):
@@ -175,7 +175,7 @@ class ShareStore:
             ) from None
 
     def all(self) -> tuple[Share, ...]:
-        """Return them, oldest first."""
+        """Return all shares, oldest first."""
         return self._all
 
     def put(self, share: Share) -> Share | None:

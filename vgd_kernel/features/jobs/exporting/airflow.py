@@ -48,7 +48,7 @@ _EMPTY: tuple[Any, ...] = ("", [], {})
 
 
 def to_airflow(workflow: Workflow, today: date) -> Export:
-    """Return the Python file of a DAG; one that catches up on all runs starts ``today``.
+    """Return the Python file of a DAG. If it catches up on all runs, its start date is ``today``.
 
     Raises:
         FlowError: The cron expression is invalid, or Airflow would interpret it differently.
@@ -77,7 +77,7 @@ def to_airflow(workflow: Workflow, today: date) -> Export:
 
 
 def literal(value: Any) -> str:
-    """Return a value of JSON as Python writes it, with the quotes that formatters prefer."""
+    """Format a JSON value as a Python literal, with the quotes that formatters prefer."""
     match value:
         case str() if '"' not in value and "'" not in value:
             return f'"{repr(value)[1:-1]}"'
@@ -180,7 +180,7 @@ def _task(step: Step, names: Mapping[str, str], defaults: Mapping[str, Any]) -> 
 
 
 def _results(step: Step, names: Mapping[str, str]) -> Iterator[str]:
-    """Yield the calls that fetch results: those by name first, since a form's choice wins."""
+    """Yield the calls that fetch results; explicit mappings come last, to override name matches."""
     calls: dict[tuple[bool, tuple[str, ...]], list[str]] = {}
     for parameter, results in step.from_results.items():
         for name in dict.fromkeys(result.name for result in results):

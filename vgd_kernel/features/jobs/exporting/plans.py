@@ -75,7 +75,7 @@ def read_plan(fields: Mapping[str, Any]) -> JobPlan:
 
 
 def with_times_of(injects: Collection[Inject], plan: JobPlan) -> tuple[JobPlan, list[str]]:
-    """Return a plan that has the times of the inject nodes unless it has its own, and notes.
+    """Give a plan without a trigger the inject nodes' schedule; return it with export notes.
 
     Raises:
         ExportError: The nodes have different times, or such as no other engine has.

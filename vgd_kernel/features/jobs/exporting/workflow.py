@@ -110,7 +110,7 @@ def step_names(
 
 
 def comment(notes: Collection[str]) -> str:
-    """Return notes as a comment of Python or YAML, which no name in them can end."""
+    """Format notes as a Python or YAML comment, escaping line breaks that would end it."""
     lines = ["# Not exported, or different here:"] if notes else []
     for note in notes:
         text = "".join(each if each.isprintable() else repr(each)[1:-1] for each in note)

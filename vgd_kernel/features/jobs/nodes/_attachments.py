@@ -38,7 +38,7 @@ def of_payload(msg: Message, title: str, stem: str, suffix: str, ctx: Context) -
 
 
 def other_values(payload: Any) -> list[str]:
-    """Return a line for each value beside the attached tables and charts of a list or object."""
+    """Return a line of text for each item of a list or dict that is not a table or chart."""
     if all(part is payload for _, part in _parts(payload, "", "")):
         return []
     pairs = payload.items() if isinstance(payload, Mapping) else (("", x) for x in payload)

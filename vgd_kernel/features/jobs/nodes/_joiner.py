@@ -321,7 +321,7 @@ class InputJoiner:
 
 
 def joining(ctx: Context, receive: Callable[[Message], Awaitable[None]]) -> Receive:
-    """The `BranchJoiner` of the platform."""
+    """Wrap ``receive`` so that it waits for all upstream steps; implements `BranchJoiner`."""
     if not any(map(is_step, platform(ctx).upstream().values())):
         return receive
     joiner, last_id = InputJoiner(ctx, lambda msg: {}), None

@@ -127,7 +127,7 @@ class Value(Item):
 
 
 def as_rows(parameters: Any) -> Any:
-    """Return an object of parameters, or its JSON text, as rows; rows as they are.
+    """Convert a dict of parameters, or its JSON text, to rows; return rows unchanged.
 
     Raises:
         ValueError: A text that is not the JSON of an object.

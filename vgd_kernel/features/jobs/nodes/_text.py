@@ -20,7 +20,7 @@ TABLE_ROWS = 20
 
 
 def is_strict(info: ValidationInfo) -> bool:
-    """Return False while a run loads a node: it would drop an invalid field and send anyway."""
+    """Return whether to validate; a loading run would drop an invalid field and send anyway."""
     return not (info.context or {}).get(TOLERANT)
 
 

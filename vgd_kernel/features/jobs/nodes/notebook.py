@@ -214,7 +214,7 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
 
 
 def ambiguous_results(ctx: Context, msg: Message) -> dict[str, str]:
-    """Return a warning for each result to which steps on separate branches give other values."""
+    """Return a warning for each result name whose value differs between parallel steps."""
     upstream, warnings = platform(ctx).upstream(), {}
     steps = {id: results for id, results in msg["steps"].items() if id in upstream}
     for one, other in combinations(steps, 2):

@@ -205,7 +205,7 @@ class SendEmail(NodeWithCredentials):
         return ctx.parallel(work, at_once=1)
 
     def _transport(self, ctx: Context) -> Callable[[Mail], list[Rejection]]:
-        """Return what sends an email, if the hub and the sandbox allow it."""
+        """Return the function that sends an email, if the hub and the sandbox allow it."""
         from vgd_kernel.features.jobs.mail import SmtpServer, address_list
 
         mailer, guard, host = ctx.service(Mailer), guard_of(ctx.service), self.host.strip()

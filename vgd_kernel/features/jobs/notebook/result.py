@@ -49,7 +49,7 @@ def result(name: str, value: Any) -> None:
 
 
 def _change(value: Any) -> str:
-    """Return how JSON changes a value, if a later step could miss that."""
+    """Describe how JSON would alter a value in a way that is easy to miss, if it would."""
     if isinstance(value, dict):
         has_texts = all(isinstance(key, str) for key in value)
         return _change(list(value.values())) if has_texts else "keys become text"

@@ -103,7 +103,7 @@ async def _changed(handler: VGDHandler, id: str) -> dict[str, Any]:
 
 
 async def _warned(handler: VGDHandler, job: dict[str, Any], own: Sequence[str]) -> dict[str, Any]:
-    """Return a job's ``warnings`` with those of its sandbox, if that has any."""
+    """Return the ``own`` warnings plus the sandbox's; an empty dict if the sandbox has none."""
     sandboxes = (await handler.platform())[JobSandboxes]
     texts = await asyncio.to_thread(sandboxes.warnings, job.get("name") or "", job["target"])
     return {"warnings": [*own, *texts]} if texts else {}

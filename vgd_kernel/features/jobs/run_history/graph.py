@@ -122,7 +122,7 @@ class Graph:
         return False
 
     def sends_once(self, id: str) -> bool:
-        """Return whether a node is a table node, which is done with a message when it has sent."""
+        """Return whether a node is a nonstreaming table node, which sends once per message."""
         kind = self.kind(id)
         if kind is None or not kind.__module__.startswith(BUILTIN_MODULES):
             return False
@@ -134,7 +134,7 @@ class Graph:
         return self.is_step(id) or (is_wired and self.nodes[id]["type"] != "debug")
 
     def fires_alone(self, id: str) -> bool:
-        """Return whether a node may send without a message or a press; True if that is unknown."""
+        """Return whether a node may send without input or a button press; True if unknown."""
         kind, config, entry = self.kind(id), self.config(id), self.nodes[id]
         if self.incoming[id] or entry["type"].startswith(SUBFLOW_PREFIX) or not entry.get("wires"):
             return False
@@ -184,7 +184,7 @@ class Graph:
                     yield str(Path(each.name).parent / file.relative_to(notebook.parent))
 
     def notebook(self, id: str, folder: Path) -> Path | None:
-        """Return the notebook that a node's fields name to run."""
+        """Return the path of the notebook that a node is configured to run, if any."""
         config = self.config(id) if self.runs_notebook(id) else None
         return next((folder / each.name for each in config.input_files()), None) if config else None
 

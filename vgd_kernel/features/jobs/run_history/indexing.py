@@ -67,7 +67,7 @@ class RunState:
 
     @classmethod
     def of(cls, run: Run, *, is_final: bool = False) -> Self:
-        """Return the state of a run now. Its faults are its verdict's failures, except errors."""
+        """Take a snapshot of a run; ``faults`` gets the verdict's failures other than errors."""
         failures = run.verdict(is_final=is_final).failures
         faults = {each.node: each.text for each in failures if each.kind != "error"}
         work = run.counters(), run.statuses(), run.handler_times(), run.at_work()

@@ -177,7 +177,7 @@ class RecordCollector:
         self._recorder: Recorder | None = None
 
     def start(self) -> None:
-        """Attach to every node, including those of which there were enough messages."""
+        """Attach to every node, including those that have already recorded enough messages."""
         for id in self._run.counters():
             if id not in self._taps:
                 self._tap_input(id)
@@ -319,7 +319,7 @@ _identity = id
 
 
 def _bad_rows(error: object) -> BadRows | None:
-    """Return the rows that an error carries, or one that it replaces with a better text."""
+    """Return the bad rows attached to an error, or to an earlier error that it wraps."""
     for _ in range(5):
         if not isinstance(error, VgdError) or error.bad_rows is not None:
             break

@@ -261,7 +261,7 @@ class Retry:
         return self._queries(changes, later) | changes
 
     def _mixed_files(self, changed: Mapping[str, set[str]], later: set[str]) -> set[str]:
-        """Return the changed files that a step, which may read any, or a later node could read."""
+        """Return the changed files that a later node reads; a workflow step may read any file."""
         new, mixed = self._new, set[str]()
         read = {name for id in later for name in new.file_stamps(id, self._folder)}
         for id, names in changed.items():
@@ -420,7 +420,7 @@ class Retry:
                 self._add(plan, id, self._sent(sender, port) or outputs[port], (), sender=sender)
 
     def _sent(self, sender: str, port: int) -> Json | None:
-        """Return a complete side with an output's messages, if any node recorded one."""
+        """Return a complete recording of an output's messages, from the sender or a receiver."""
         outputs = self._stored.nodes.get(sender, {}).get("outputs", ())
         if port >= len(outputs):
             return None
@@ -490,7 +490,7 @@ class Retry:
         }
 
     def start(self, run: Run) -> list[str]:
-        """Deliver the stored messages; return the nodes at the start that got none."""
+        """Deliver the stored messages; return the start nodes that received none."""
         plan = self.plan
         for replay in plan.replays:
             msg = clone(self._stored.value(replay.value)[replay.position])

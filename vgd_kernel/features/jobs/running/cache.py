@@ -75,11 +75,11 @@ class CachedRun:
 
     @property
     def id(self) -> str:
-        """Tells this execution from all others."""
+        """A unique ID of this execution."""
         return f"{self.output.parent.name}@{self.begun}"
 
     def changed_file(self) -> str:
-        """Return the name of a file that is not as this run left it; else nothing."""
+        """Return the name of a file that has changed since this run, or an empty string."""
         changed = (Path(path) for path, stamp in self.files.items() if _stamp(Path(path)) != stamp)
         return next((path.name for path in changed), "")
 
@@ -246,7 +246,7 @@ def files_in_key(notebook: Path, inputs: Sequence[str]) -> list[Path]:
 
 
 def with_files(run: CachedRun, notebook: Path, inputs: Sequence[str], guard: Guard) -> CachedRun:
-    """Return a run that has just ended, with the files that it has used beyond its key."""
+    """Add to a finished run the stamps of the files that it used and its key does not cover."""
     report, folder = run.output.with_name(USED), notebook.parent
     used = json.loads(report.read_bytes()) if report.is_file() else []
     texts = map(json.loads, _JSON_TEXT.findall(json.dumps(list(run.results.values()))))
@@ -275,7 +275,7 @@ def reads_due_time(notebook: Path) -> bool:
 
 
 def dates_files(target: Path) -> bool:
-    """Return whether a notebook or flow seems to have a node that dates a file's name."""
+    """Return whether a notebook or flow seems to have a node that puts a date in a file name."""
     is_notebook = target.suffix == ".ipynb"
     return _dates_files(_all_code(target) if is_notebook else target.read_text(encoding="utf-8"))
 

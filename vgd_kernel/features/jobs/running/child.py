@@ -32,7 +32,7 @@ class ParentChannel:
     """
 
     def __init__(self) -> None:
-        """Take the standard output for them; what is printed goes to the log."""
+        """Reserve standard output for the JSON lines, and redirect printed text to the log."""
         sys.stdout.flush()
         self._lines = os.fdopen(os.dup(1), "w", encoding="utf-8", newline="\n")
         os.dup2(2, 1)

@@ -86,7 +86,7 @@ def files_of(folder: Path) -> list[Path]:
 
 
 def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
-    """Begin an attempt in a run's log, with the appends of all runs that complete the same work.
+    """Start an attempt in a run's log of file appends, with those of earlier runs of this work.
 
     ``is_incomplete`` says that the record of an earlier attempt is lost.
     """

@@ -98,7 +98,7 @@ MERGED_CHARACTERS = 64_000
 
 
 def _can_encrypt() -> bool:
-    """The kernelspec ``vgd`` offers encryption even if ipykernel is too old for it."""
+    """Return whether kernel traffic can be encrypted; the ``vgd`` kernelspec always claims so."""
     from ipykernel.kernelspec import get_kernel_dict
 
     is_offered = "supported_encryption" in get_kernel_dict()["metadata"]

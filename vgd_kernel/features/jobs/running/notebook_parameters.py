@@ -66,7 +66,7 @@ def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | N
 
 
 def untagged(notebook: Mapping[str, Any]) -> list[str]:
-    """Return the names that any cell sets to a constant, as a cell of parameters would."""
+    """Return the names that any cell sets to a constant: likely parameters without the tag."""
     found = (each for source in code_of(notebook) for each in _parse(source).values())
     return list(dict.fromkeys(each.name for each in found if each.default is not None))
 
@@ -146,7 +146,7 @@ def _time_format(value: ast.expr | None) -> str:
 
 
 def _kind(note: ast.expr | None) -> tuple[str, bool]:
-    """Return which type an annotation means, empty for several, and whether it may be None."""
+    """Return an annotation's type name (empty if there are several), and whether it allows None."""
     match note:
         case ast.Constant(value=None):
             return "", True
@@ -179,7 +179,7 @@ def _kind_of_text(text: str) -> tuple[str, bool]:
 
 
 def _last_name(note: ast.expr | None) -> str:
-    """Return ``Optional`` of ``typing.Optional``."""
+    """Return the last part of a dotted name, such as ``Optional`` for ``typing.Optional``."""
     match note:
         case ast.Name(id=name) | ast.Attribute(attr=name):
             return name

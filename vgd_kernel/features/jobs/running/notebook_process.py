@@ -1,6 +1,6 @@
-"""The process that executes one notebook by papermill; see `child.serve`.
+"""The child process that executes one notebook with papermill; see `child.serve`.
 
-It starts as quickly as it can: what papermill loads and no run needs is left out.
+To start quickly, it skips the imports of papermill that no run needs.
 """
 
 from __future__ import annotations
@@ -119,7 +119,7 @@ def _execute_on_free_ports(notebook: Path, task: Mapping[str, Any], at: _Cells) 
 
 
 def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
-    """Execute a notebook as papermill does, but for errors that it expects."""
+    """Execute a notebook as papermill does, but tolerate errors that are tagged as expected."""
     import papermill
     from jupyter_client.kernelspec import KernelSpecManager
     from papermill.engines import papermill_engines

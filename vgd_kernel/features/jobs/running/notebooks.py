@@ -231,7 +231,7 @@ class Notebooks:
 def _reusable(
     cache: NotebookCache, use: Use, key: str, step: StepRun, since: float | None, guard: Guard
 ) -> CachedRun | None:
-    """Return the earlier run that stands for this one; if there is none, remove its entry."""
+    """Return a cached run that can be reused; otherwise remove the cache entry."""
     is_valid = (step.is_memoized or not use.is_superseded) and (
         step.may_repeat or not use.is_repeated
     )

@@ -1,4 +1,4 @@
-"""The parameters of notebooks and flows, and the conversion of values to their types. Pure."""
+"""Defines the parameters of notebooks and flows, and converts values to their types. No I/O."""
 
 import ast
 import json

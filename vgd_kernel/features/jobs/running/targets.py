@@ -22,7 +22,7 @@ FLOW = ".json"
 
 
 def kind_of(target: Path) -> Literal["notebook", "flow"]:
-    """Return what a file is.
+    """Return whether a file is a notebook or a flow.
 
     Raises:
         TargetError: Neither a notebook nor a flow.
@@ -38,7 +38,7 @@ def kind_of(target: Path) -> Literal["notebook", "flow"]:
 
 
 def read_parameters(target: Path) -> dict[str, Parameter] | None:
-    """Return the parameters of a notebook or a flow by name; None when any are taken.
+    """Return the parameters of a notebook or a flow by name; None if it accepts any name.
 
     Raises:
         TargetError: No such file, or neither a notebook nor a flow.

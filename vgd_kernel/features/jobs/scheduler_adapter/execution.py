@@ -76,7 +76,7 @@ def _written(format: str, target: Path, folder: Path, outcome: Outcome) -> str:
 
 
 def _notebook(target: Path, folder: Path, outcome: Outcome) -> Any:
-    """Return the executed notebook; of a flow one that shows its results and its log."""
+    """Return the executed notebook, or for a flow, a new notebook with its results and log."""
     if outcome.output is not None and outcome.output.exists():
         return nbformat.read(outcome.output, as_version=4)
     log = folder / LOG

@@ -20,7 +20,7 @@ Marks = Mapping[str, tuple[int, int]]
 
 
 class JobFileTable:
-    """Reads and writes what jobs have seen; every method is one transaction."""
+    """Stores the files that each file trigger has seen; every method is one transaction."""
 
     def __init__(self, database: Database) -> None:
         self._database = database
@@ -122,7 +122,7 @@ class JobTable:
         return _read(*rows[0]) if rows else None
 
     def after(self, id: str) -> list[Job]:
-        """Return the jobs that the end of a job starts, oldest first."""
+        """Return the jobs that are triggered when a job ends, oldest first."""
         rows = self._database.read(
             "SELECT body, due, had FROM scheduled_job "
             "WHERE json_extract(body, '$.trigger.job') = ? ORDER BY created, rowid",

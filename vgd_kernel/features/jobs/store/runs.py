@@ -101,7 +101,7 @@ class RunTable:
         return [(folder, state) for folder, state in rows if folder]
 
     def failed_for(self, job: Job, run: JobRun) -> list[str]:
-        """Return the ids of the failed and canceled runs for a run's due time since a success.
+        """Return the IDs of this due time's failed and canceled runs since its last success.
 
         The id ``expired`` stands for runs that the job may no longer keep.
         """

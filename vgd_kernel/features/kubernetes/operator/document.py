@@ -103,7 +103,7 @@ def _inline(name: str, spec: FlowSpec) -> list[Entry]:
 
 
 def _sendable(entries: list[Entry]) -> list[Entry]:
-    """Return entries as the server will hand them back, without the note of an exported flow."""
+    """Validate and normalize entries as the server would, and drop an exported flow's note."""
     level: list[Any] = list(entries)
     for _ in range(MAX_DEPTH):
         if any(isinstance(value, float) and not math.isfinite(value) for value in level):

@@ -129,7 +129,7 @@ async def advance(
 
 
 async def _delete_outdated(api: KubernetesApi, pods: list[Json], desired: Json) -> None:
-    """Let a corrected image reach the pods that have moved and do not start."""
+    """Delete unready pods that have an outdated image, so that they restart with the new one."""
     image = _image(desired)
     for pod in pods:
         if not _is_ready(pod) and not pod["spec"]["containers"][0]["image"].endswith(image):

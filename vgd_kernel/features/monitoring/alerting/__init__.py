@@ -1,1 +1,1 @@
-"""Alerting rules, the state of alerts, and the grouping of their notifications. Pure."""
+"""Alerting rules, the state of alerts, and the grouping of their notifications. No I/O."""

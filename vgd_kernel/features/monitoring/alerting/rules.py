@@ -53,7 +53,7 @@ def runbook_of(annotations: Mapping[str, str]) -> str:
 
 
 def read_rules(data: bytes, file: str) -> tuple[list[Rule], list[str]]:
-    """Return the rules of a file, and why each of the others is left out.
+    """Return the valid rules of a file, and the reason for each one that was skipped.
 
     A group's ``interval`` is not used: every rule is evaluated on every snapshot.
 

@@ -228,7 +228,7 @@ def _binary(binary: Binary, left: Vector, right: Vector) -> Vector:
 def _matched(
     binary: Binary, left: Vector, right: Vector
 ) -> list[tuple[Labels, float, float, float]]:
-    """Return labels, both operands, and the value that a comparison lets through."""
+    """Match two vectors; return the labels, both operands, and the value a comparison returns."""
     many, one = (right, left) if binary.many == "right" else (left, right)
     partners: dict[Labels, Labels] = {}
     for labels in one if many else ():

@@ -91,7 +91,7 @@ Expression = Number | Selector | Call | Aggregation | Binary
 
 
 def kind_of(expression: Expression) -> Kind:
-    """Return what an expression evaluates to."""
+    """Return the result type of an expression."""
     match expression:
         case Number():
             return "scalar"

@@ -1,7 +1,7 @@
 """Compresses and downsamples blocks, each of which holds a time range of one series. No I/O.
 
-A row for each sample costs SQLite 39 % of a core at 100,000 samples a second, a row for five
-minutes of a series 6 %.
+At 100,000 samples a second, SQLite uses 39 % of a core with one row per sample, but only 6 % with
+one row per five minutes of a series.
 """
 
 from __future__ import annotations

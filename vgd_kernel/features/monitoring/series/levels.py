@@ -42,7 +42,7 @@ _RATES = {
 
 
 def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
-    """Return the levels of a flow by their short names; what is not known is left out."""
+    """Return a flow's gauges by their short names, omitting unknown values."""
     of = {"flow": flow} if flow != ALL_FLOWS else {}
     levels: dict[str, float | None] = {"queued": snapshot.total("vgd_flow_queued", **of)}
     is_counted = snapshot.select(_RATES["messages"], **of)
@@ -64,7 +64,7 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
 
 
 def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
-    """Yield all that is recorded of a snapshot."""
+    """Yield the series key and value of each gauge to record from a snapshot."""
     flows = [sample.labels["flow"] for sample in snapshot.select("vgd_flow_wanted")]
     for flow in (*flows, ALL_FLOWS) if flows else ():
         labels = (("flow", flow),)

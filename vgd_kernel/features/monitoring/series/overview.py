@@ -1,4 +1,4 @@
-"""The health overview of all flows, now or at a past time. Pure, except for reading the store.
+"""Builds the health overview of all flows, now or at a past time. Only reads the store.
 
 A flow is *failing* when it does not run or 5 % of its messages fail, and *degraded* when it has any
 other problem. Its ``reason`` describes the most serious one; ``vgd ps``, ``vgd top`` and the

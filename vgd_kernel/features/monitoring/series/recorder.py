@@ -97,7 +97,7 @@ class Recorder:
             await self.export.take(snapshot)
 
     def problems(self) -> list[str]:
-        """Return what keeps metrics from being recorded or exported."""
+        """Return the problems that prevent metrics from being recorded or exported."""
         return list(filter(None, (self._problem, self.export.problem if self.export else "")))
 
     async def close(self) -> None:

@@ -98,7 +98,7 @@ class SeriesStore:
     """The series of one server. All calls block, and any thread may make them."""
 
     def __init__(self, path: Path, retention: Retention | None = None) -> None:
-        """Open the file, and make it when it is not there.
+        """Open or create the file.
 
         Raises:
             PlatformError: It cannot be read.
@@ -290,7 +290,7 @@ class SeriesStore:
         return answer
 
     def _blocks(self, number: int, tier: int, start_s: float, end_s: float) -> list[Block]:
-        """Return the blocks of a tier, the finer ones that it lacks, and coarser ones before."""
+        """Return a tier's blocks, plus finer ones not yet rolled up and older, coarser ones."""
         select = (
             "SELECT recorded_s, data FROM block "
             "WHERE series = ? AND tier = ? AND start_s > ? AND start_s < ? AND is_rolled <= ?"

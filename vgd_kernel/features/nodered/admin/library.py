@@ -72,7 +72,7 @@ def _save(api: AdminApi, request: AdminRequest) -> Answer:
 
 
 def _place(api: AdminApi, request: AdminRequest) -> tuple[Path, Path]:
-    """Return the folder of the type and the path in it.
+    """Return the library folder for the request's type, and the requested path inside it.
 
     Raises:
         RefusedError: No such library, or the path leads out of it.
