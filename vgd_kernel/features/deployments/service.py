@@ -536,7 +536,7 @@ class Deployments:
         """
 
         def update() -> dict[str, list[int]]:
-            before, after = _located(self.root, old), _located(self.root, new)
+            before, after = _absolute_path(self.root, old), _absolute_path(self.root, new)
             table, root = self._store[DeploymentTable], self.root
 
             def retargeted(revision: Revision) -> list[Entry]:
@@ -899,8 +899,8 @@ def _folder_note(root: Path, before: Origin, after: Origin) -> str:
 def _find_origin(root: Path, source: str, folder: str) -> Origin:
     if "\0" in source + folder:
         raise FlowError("The source or folder contains a null character. Remove it.")
-    file = _located(root, Path(source)) if source else None
-    directory = _located(root, Path(folder)) if folder else file and file.parent
+    file = _absolute_path(root, Path(source)) if source else None
+    directory = _absolute_path(root, Path(folder)) if folder else file and file.parent
     if directory is not None and os.path.isdir(directory):  # noqa: PTH112 - never raises
         return Origin(stored_path(file, root) if file else "", stored_path(directory, root))
     if folder and not Path(folder).anchor:
@@ -911,7 +911,7 @@ def _find_origin(root: Path, source: str, folder: str) -> Origin:
     return Origin()
 
 
-def _located(root: Path, path: Path) -> Path:
+def _absolute_path(root: Path, path: Path) -> Path:
     """Return an absolute path; symbolic links are resolved only on the way to the root folder."""
     path = Path(os.path.normpath(root / path))
     if path.is_relative_to(root):

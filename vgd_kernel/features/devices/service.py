@@ -329,16 +329,16 @@ class Devices:
 
     async def log(self, name: str, lines: int) -> list[str]:
         """Return the last lines that a device's worker has printed."""
-        link = self._able_link(name, WORKER_LOG, "send its log")
+        link = self._capable_link(name, WORKER_LOG, "send its log")
         return [str(line) for line in await link.request(WORKER_LOG, lines=lines)]
 
     async def restart(self, name: str) -> Json:
         """Ask a device's worker to drain and restart; return when it acknowledges."""
         described = self.describe(name)
-        await self._able_link(name, RESTART, "be restarted from the server").request(RESTART)
+        await self._capable_link(name, RESTART, "be restarted from the server").request(RESTART)
         return described
 
-    def _able_link(self, name: str, capability: str, action: str) -> Link:
+    def _capable_link(self, name: str, capability: str, action: str) -> Link:
         link = self.link(name)
         if not link.card.can(capability):
             raise DeploymentStateError(

@@ -65,7 +65,7 @@ async def take_inventory(run: Run) -> dict[str, Any]:
         plan = run.plan_of(id)
         assert plan is not None, "the meter reads the nodes that run"
         node = f'"{plan.label}"'
-        holding = holdings[id] = Holding(list(_outward(run, id)))
+        holding = holdings[id] = Holding(list(_node_and_containers(run, id)))
         scope = contexts.node_scope(id, plan.container)
         labels |= {scope: f"the context of {node}", id: f"the state of {node}"}
         if keys[scope]:
@@ -99,7 +99,7 @@ async def take_inventory(run: Run) -> dict[str, Any]:
     }
 
 
-def _outward(run: Run, id: str) -> Iterator[str]:
+def _node_and_containers(run: Run, id: str) -> Iterator[str]:
     while id:
         yield id
         id = plan.container if (plan := run.plan_of(id)) else ""

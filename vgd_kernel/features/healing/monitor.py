@@ -81,7 +81,7 @@ class Monitor:
             for copy in item.wanted()
             if copy.phase == "running"
             and not self._is_metered(copy)
-            and (item.name in unwell or _hints(snapshot, flow=item.name, copy=copy.id))
+            and (item.name in unwell or _suggests_problem(snapshot, flow=item.name, copy=copy.id))
         ]
         answers = await asyncio.gather(*map(self._report, copies))
         reports = dict(zip(copies, answers, strict=True))
@@ -183,7 +183,7 @@ class Monitor:
         return shares
 
 
-def _hints(snapshot: Snapshot, **labels: str) -> bool:
+def _suggests_problem(snapshot: Snapshot, **labels: str) -> bool:
     has_errors = snapshot.increase("vgd_flow_errors_total", **labels) > 0
     return has_errors or (_fullness(snapshot, labels) or 0.0) >= FULL
 

@@ -251,7 +251,7 @@ class Healing:
             UnknownDeploymentError: There is no such action.
             DeploymentStateError: It is not pending, or its incident is over.
         """
-        self._need(id, "can_apply", "a pending action of an open incident")
+        self._require_action(id, "can_apply", "a pending action of an open incident")
         return await self._await(machine.Apply(id, by, self._clock()))
 
     async def _await(self, event: machine.Event) -> Json:
@@ -267,7 +267,7 @@ class Healing:
             DeploymentStateError: It was not done, or what it changed has changed again.
         """
         async with self._undoing:
-            incident, action = self._need(id, "can_undo", "a completed or planned action")
+            incident, action = self._require_action(id, "can_undo", "a completed or planned action")
             flow = incident.key.subject.flow
             losses: tuple[str, ...] = ()
             if action.state == "done":
@@ -284,7 +284,7 @@ class Healing:
         pair = self._healer.find(id)
         return pair[1].step.remedy if pair is not None else ""
 
-    def _need(self, id: str, ability: str, expected: str) -> tuple[Incident, Action]:
+    def _require_action(self, id: str, ability: str, expected: str) -> tuple[Incident, Action]:
         pair = self._healer.find(id)
         if pair is None:
             raise UnknownDeploymentError(

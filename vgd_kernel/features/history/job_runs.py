@@ -38,7 +38,7 @@ class JobHistories:
         """Return the ``entries`` of a run, oldest first, and the ``reason`` if it has none."""
         run = await self._schedule.run(job, run_id)
         entries = await asyncio.to_thread(self._summaries, run)
-        return {"entries": entries, "reason": "" if entries else await self._absence(run)}
+        return {"entries": entries, "reason": "" if entries else await self._why_no_history(run)}
 
     def _summaries(self, run: JobRun) -> list[Json]:
         entries = []
@@ -47,7 +47,7 @@ class JobHistories:
                 entries.append({"id": id, **_with_state(StoredRun.open(folder), run).summary()})
         return entries
 
-    async def _absence(self, run: JobRun) -> str:
+    async def _why_no_history(self, run: JobRun) -> str:
         if run.state not in ENDED or not run.folder:
             return "This run has not started a flow."
         is_notebook = (await self._schedule.get(run.job)).target.endswith(".ipynb")
@@ -63,7 +63,7 @@ class JobHistories:
             entry = await asyncio.to_thread(_latest, folders)
         if entry not in folders:
             known = f"This run has no flow {entry[:60]!r}. It has: {', '.join(folders)}."
-            raise HistoryError(known if folders else await self._absence(run))
+            raise HistoryError(known if folders else await self._why_no_history(run))
         return entry, folders[entry]
 
     async def open(self, job: str, run_id: str, entry: str = LATEST) -> tuple[str, StoredRun]:
@@ -122,7 +122,7 @@ class JobHistories:
             raise RetryError(f"Only a failed or canceled run can be retried; this one {state}.")
         runs = await self._schedule.runs(job_id)
         for other in runs:
-            if other.retry_of == run_id and await self._has_worked(other):
+            if other.retry_of == run_id and await self._is_effective_retry(other):
                 state = other.state if other.state in ENDED else f"is {other.state}"
                 raise RetryError(
                     f"This run was already retried, and the retry {other.id} {state}. Retrying it "
@@ -140,7 +140,7 @@ class JobHistories:
             retry.plan.note += f" {warning}"
         return retry
 
-    async def _has_worked(self, retry: JobRun) -> bool:
+    async def _is_effective_retry(self, retry: JobRun) -> bool:
         """Return whether a retry has delivered messages or will; a refused one has not."""
         if retry.state not in ("failed", "cancelled"):
             return True

@@ -212,7 +212,7 @@ class Approvals:
             yield
             return
         async with self._saving:
-            jobs = await asyncio.to_thread(self._unchanged_jobs, path, may_schedule)
+            jobs = await asyncio.to_thread(self._jobs_affected_by_save, path, may_schedule)
             if not may_schedule:
                 self._edits += 1
                 await asyncio.to_thread(self._pin, jobs)
@@ -244,7 +244,7 @@ class Approvals:
                 return FlowDocument(moved).to_json()
         return text
 
-    def _unchanged_jobs(self, path: str, may_schedule: bool) -> list[Job]:
+    def _jobs_affected_by_save(self, path: str, may_schedule: bool) -> list[Job]:
         """Return the jobs that a save affects; for a user who may schedule, only unchanged ones."""
         file, jobs = Path(os.path.realpath(self._root / path.strip("/"))), []
         for job in (row.job for row in self._jobs.all()):

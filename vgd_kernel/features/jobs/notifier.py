@@ -61,7 +61,7 @@ class Notifier:
 
     async def _send(self, number: int, notice: Notice) -> None:
         try:
-            await self._follow_outdated(number, notice)
+            await self._flush_outdated(number, notice)
             attachments, remarks = await self._attachments(notice)
             notification = Notification(
                 to=notice.to,
@@ -80,7 +80,7 @@ class Notifier:
         finally:
             del self._tasks[number], self._pending[number]
 
-    async def _follow_outdated(self, number: int, notice: Notice) -> None:
+    async def _flush_outdated(self, number: int, notice: Notice) -> None:
         """Finish earlier notifications of the opposite state now, so that none arrives later."""
         for at, (earlier, hurry) in list(self._pending.items()):
             is_same = (earlier.run.job, earlier.to) == (notice.run.job, notice.to)

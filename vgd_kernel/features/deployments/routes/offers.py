@@ -88,7 +88,10 @@ class OffersHandler(VGDHandler):
         request = self.request
         before, _, below = request.path.partition(f"/{API}offers/")
         own = f"{request.protocol}://{request.host}{before}/{API}offers/{quote(name)}/{offer}"
-        headers = {**_only(request.headers, _REQUEST_HEADERS), BASE: request.headers.get(BASE, own)}
+        headers = {
+            **_select(request.headers, _REQUEST_HEADERS),
+            BASE: request.headers.get(BASE, own),
+        }
         try:
             answer = await self._ask(name, offer, "/".join(below.split("/")[2:]), headers)
         except (UnknownDeploymentError, UnknownNodeError):
@@ -102,7 +105,7 @@ class OffersHandler(VGDHandler):
             return
         async with answer:
             self.set_status(answer.status)
-            for key, value in _only(answer.headers, _RESPONSE_HEADERS).items():
+            for key, value in _select(answer.headers, _RESPONSE_HEADERS).items():
                 self.set_header(key, value)
             self.set_header("Content-Security-Policy", "sandbox")  # a flow wrote what follows
             self.set_header("X-Accel-Buffering", "no")
@@ -189,7 +192,7 @@ async def _find(platform: Platform, name: str, offer: str, user: str) -> Place:
     return url, {"Authorization": f"Bearer {token}"}
 
 
-def _only(headers: Mapping[str, str], names: tuple[str, ...]) -> dict[str, str]:
+def _select(headers: Mapping[str, str], names: tuple[str, ...]) -> dict[str, str]:
     return {
         name: value
         for name, value in headers.items()

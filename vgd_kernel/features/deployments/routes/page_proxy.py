@@ -157,7 +157,7 @@ class PageProxy(websocket.WebSocketHandler):
 
     async def _find(self, name: str) -> tuple[Upstream, URL]:
         ticket = tickets_of(self.settings).get(name)
-        if ticket is None or not self._may_come_by_the_hub():
+        if ticket is None or not self._is_hub_user_allowed():
             raise web.HTTPError(404, "This URL has expired. Open the page from the canvas.")
         self._path = self.request.path.partition(f"/pages/{name}")[2]
         plain = posixpath.normpath(unquote(self._path).replace("\\", "/"))
@@ -169,7 +169,7 @@ class PageProxy(websocket.WebSocketHandler):
         query = f"?{self.request.query}" if self.request.query else ""
         return upstream, URL(f"{upstream.url}{self._path}{query}", encoded=True)
 
-    def _may_come_by_the_hub(self) -> bool:
+    def _is_hub_user_allowed(self) -> bool:
         """Refuse hub users without ``deployments:run``, since the hub drops the sandbox header."""
         try:
             person = json.loads(self.request.headers.get(HEADER, "null"))

@@ -86,7 +86,7 @@ class Receiver:
     def _deliver(self, take: Take, more: Sequence[bytes]) -> None:
         done = Delivery(take, self._dispatch)
         try:
-            batch = more[0], more[1:], partial(self._borrow, take)
+            batch = more[0], more[1:], partial(self._proxy_response, take)
             try:
                 messages = self._unpacker.unpack(*batch)
             except Exception:
@@ -106,7 +106,7 @@ class Receiver:
             return
         self._take(messages[take.skip :], done)
 
-    def _borrow(self, take: Take, name: int, request: HttpRequest) -> HttpResponse:
+    def _proxy_response(self, take: Take, name: int, request: HttpRequest) -> HttpResponse:
         """Return a proxy HTTP response that sends its first answer back along the wire."""
         answered = False
 

@@ -31,7 +31,11 @@ class StatusFile:
         self._path = folder / FILE
         self._facts: Mapping[str, Any] = {}
         self._written_s = 0.0
-        self._process = {"pid": os.getpid(), "started": time.time(), "birth": _birth(os.getpid())}
+        self._process = {
+            "pid": os.getpid(),
+            "started": time.time(),
+            "birth": _started_at(os.getpid()),
+        }
         self.before = _read(self._path)
 
     def is_current(self, facts: Mapping[str, Any]) -> bool:
@@ -55,7 +59,7 @@ def read_reports(workers: Path) -> list[Json]:
     """Return the status of each data directory, with ``home`` and ``is_running`` added."""
     reports = ((path.parent, _read(path)) for path in sorted(workers.glob(f"*/*/{FILE}")))
     return [
-        {**report, "home": str(home), "is_running": _birth(report["pid"]) == report["birth"]}
+        {**report, "home": str(home), "is_running": _started_at(report["pid"]) == report["birth"]}
         for home, report in reports
         if report
     ]
@@ -66,7 +70,7 @@ def _read(path: Path) -> Json:
     return report if {"pid", "birth", "name", "flows"} <= report.keys() else {}
 
 
-def _birth(pid: int) -> int | None:
+def _started_at(pid: int) -> int | None:
     """Return a start time that detects PID reuse, even after the clock was set."""
     try:
         process = psutil.Process(pid)

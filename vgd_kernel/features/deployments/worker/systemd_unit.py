@@ -59,10 +59,10 @@ def unit_text(
         "StartLimitIntervalSec=0",
         "",
         "[Service]",
-        "ExecStart=" + " ".join(_word(word).replace("$", "$$") for word in command),
+        "ExecStart=" + " ".join(_quote(word).replace("$", "$$") for word in command),
         f"WorkingDirectory={folder}".replace("%", "%%"),
         *([f"User={account or 'root'}".replace("%", "%%")] if is_system else []),
-        *(f"Environment={_word(f'{name}={value}')}" for name, value in variables.items()),
+        *(f"Environment={_quote(f'{name}={value}')}" for name, value in variables.items()),
         "Restart=always",
         "RestartSec=1",
         "RestartPreventExitStatus=2",
@@ -74,7 +74,7 @@ def unit_text(
     return "\n".join(lines) + "\n"
 
 
-def _word(text: str) -> str:
+def _quote(text: str) -> str:
     """Quote a string as one word (``man systemd.syntax``, Quoting)."""
     if re.fullmatch(r"[\w@+=:,./-]+", text):
         return text

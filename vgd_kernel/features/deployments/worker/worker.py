@@ -146,7 +146,7 @@ async def serve(
                 tasks.spawn(endpoint.uplink.run(join) if endpoint.uplink else join())
                 moved = _next_address(finder, address, membership, offline) if is_roaming else None
                 try:
-                    address = await _until(stop, moved)
+                    address = await _wait_for_stop_or_move(stop, moved)
                     if not address:
                         await drain(host)
                     await (host.stop_leased() if address else host.stop_all())
@@ -251,7 +251,7 @@ async def _next_address(
             return address
 
 
-async def _until(stop: asyncio.Event, moved: Awaitable[str] | None) -> str:
+async def _wait_for_stop_or_move(stop: asyncio.Event, moved: Awaitable[str] | None) -> str:
     """Return the next address, or an empty string if the worker should stop."""
     stopping = asyncio.ensure_future(stop.wait())
     moving = asyncio.ensure_future(moved or asyncio.Future[str]())

@@ -243,7 +243,7 @@ class Retriever:
             return {"text": "", "vector": payload, "mode": "vectors"}
         question = question_in(payload, "the payload")
         session, exchanges = await self._memory.begin(msg)
-        text, other, weight = await self._wordings(msg, question, exchanges)
+        text, other, weight = await self._phrasings(msg, question, exchanges)
         await self._memory.add(session, question)
         vector, model = msg.get("vector"), part_of(msg, "embedding").get("model", "")
         other_vector = vector
@@ -257,7 +257,7 @@ class Retriever:
         vector = None if mode == "words" else vector
         return {"text": text, "vector": vector, "model": model, "mode": mode, "also": also}
 
-    async def _wordings(
+    async def _phrasings(
         self, msg: Message, question: str, exchanges: list[list[Turn]]
     ) -> tuple[str, str, float]:
         """Return the search text, an alternative phrasing, and the weight of that alternative."""

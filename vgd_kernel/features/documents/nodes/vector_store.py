@@ -118,7 +118,7 @@ class VectorStore(Node):
                     counts.update(await self._write(library, msg))
                 except VgdError as error:
                     skip_file(ctx, msg, error)
-            arrived |= _arrivals(msg)
+            arrived |= _errors_by_source(msg)
             if "id" in loaded and "sources" not in loaded:
                 folders[loaded["id"]] = counts, arrived
                 if len(folders) > MAX_OPEN:
@@ -186,7 +186,7 @@ def _documents(msg: Message) -> list[Document]:
     return [each for each in documents if each["text"].strip() or each.get("vector") is not None]
 
 
-def _arrivals(msg: Message) -> dict[str, str]:
+def _errors_by_source(msg: Message) -> dict[str, str]:
     """Return the error of each source in a message, or an empty string. *join* merges several."""
     loaded = part_of(msg, "loaded")
     if "source" not in loaded:

@@ -41,7 +41,7 @@ class Layout:
             if (
                 done <= _MARGIN_LINES
                 and len(header) == len(columns) > 1
-                and _places(header, columns)
+                and _column_indexes(header, columns)
                 and any(re.search(r"\d", cell) for cell in rows[0])
                 and (names := [span.text for span in header]) != rows[0]
             ):
@@ -69,11 +69,11 @@ def _blocks(lines: Sequence[Line]) -> Iterator[tuple[Line, list[Line]]]:
             yield from [(columns, block), (line, [line])] if block else [(line, [line])]
             columns, block = [], []
             continue
-        places = _places(line, columns) if len(columns) > 1 else []
+        places = _column_indexes(line, columns) if len(columns) > 1 else []
         if not places and len(columns) > 1 and len(line) > 1:  # a column without a name
             new = [span for span in line if all(_overlap(span, each) <= 0 for each in columns)]
             wider = sorted([*columns, *map(copy, new)], key=lambda span: span.left)
-            if len(new) == 1 and (places := _places(line, wider)):
+            if len(new) == 1 and (places := _column_indexes(line, wider)):
                 columns = wider
         if places and len(line) == 1 and not _continues(lines[at + 1 : at + 4], columns):
             places = []  # otherwise it is a wrapped cell
@@ -94,7 +94,7 @@ def _blocks(lines: Sequence[Line]) -> Iterator[tuple[Line, list[Line]]]:
 
 
 def _continues(lines: Sequence[Line], columns: Line) -> bool:
-    return any(len(line) > 1 and _places(line, columns) for line in lines)
+    return any(len(line) > 1 and _column_indexes(line, columns) for line in lines)
 
 
 def _overlap(span: Span, column: Span) -> float:
@@ -105,7 +105,7 @@ def _nearest(span: Span, columns: Line) -> int:
     return max(range(len(columns)), key=lambda at: _overlap(span, columns[at]))
 
 
-def _places(line: Line, columns: Line) -> list[int]:
+def _column_indexes(line: Line, columns: Line) -> list[int]:
     """Return the column of each span, or nothing if the line does not fit the columns."""
     if any(sum(_overlap(span, column) > 0 for column in columns) > 1 for span in line):
         return []

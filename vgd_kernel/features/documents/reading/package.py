@@ -168,9 +168,9 @@ class Package:
         for tree in (*trees, self._tree("word/styles.xml")):
             for style in () if tree is None else tree.iter("{*}style"):
                 position = _attribute(style.find("{*}text-properties"), "text-position")
-                marks = _SCRIPTS.get(_attribute(style.find("{*}rPr/{*}vertAlign"))) or _shift(
-                    position
-                )
+                marks = _SCRIPTS.get(
+                    _attribute(style.find("{*}rPr/{*}vertAlign"))
+                ) or _script_markers(position)
                 if marks:
                     yield _attribute(style, "styleId") or _attribute(style, "name"), marks
 
@@ -222,7 +222,7 @@ def _nest(element: Any, *tags: str) -> Any:
     return element
 
 
-def _shift(position: str) -> tuple[str, str] | None:
+def _script_markers(position: str) -> tuple[str, str] | None:
     if re.match(r"super|[1-9]", position):
         return SUPERSCRIPT
     return SUBSCRIPT if position.startswith(("sub", "-")) else None
@@ -269,7 +269,7 @@ def _mark_scripts(tree: Any, styles: dict[str, tuple[str, str]]) -> None:
             marks = _SCRIPTS.get(alignment)
         else:
             style = _attribute(properties.find("{*}rStyle"))
-            marks = _shift(properties.get("baseline", "")) or styles.get(style)
+            marks = _script_markers(properties.get("baseline", "")) or styles.get(style)
         if marks:
             for text in properties.itersiblings(f"{properties.tag[:-3]}t"):
                 text.text = (text.text or "").join(marks)

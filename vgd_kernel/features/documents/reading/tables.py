@@ -34,7 +34,7 @@ def read_separated(text: str, columns: Sequence[str]) -> list[Document]:
     if declared := re.match(r'"?sep=(.)"?\n', text, re.I):
         separator, text = declared[1], text[declared.end() :]
     else:
-        separator = max(SEPARATORS, key=lambda each: _regularity(text, each))
+        separator = max(SEPARATORS, key=lambda each: _separator_score(text, each))
     if text.count('"') % 2 and _ends_in_quotes(text, separator):
         raise ValueError('a value has an unclosed quote ("). Close the quote')
     try:
@@ -55,7 +55,7 @@ def _ends_in_quotes(text: str, separator: str) -> bool:
     return last != ["end"]
 
 
-def _regularity(text: str, separator: str) -> int:
+def _separator_score(text: str, separator: str) -> int:
     """Score a separator: how many of the first rows have the same number (2 or more) of columns."""
     try:
         rows = [row for row in islice(_rows(text[:65536], separator), _SAMPLE_ROWS) if row]

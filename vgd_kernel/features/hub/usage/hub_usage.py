@@ -71,7 +71,7 @@ class HubUsage:
     def take(self, reports: Mapping[str, SpaceReport]) -> None:
         """Store the reports of running spaces; other spaces retain only their disk usage."""
         resting = {*read_names(self._folder / KNOWN), *SpaceLocks(self._folder).all()} - {*reports}
-        present = [_at_rest(row) for row in self._read()[1] if row["space"] in resting]
+        present = [_as_idle(row) for row in self._read()[1] if row["space"] in resting]
         for space, answer in reports.items():
             self._ledger.merge({**day.model_dump(), "space": space} for day in answer.days)
             present += [{**row.model_dump(), "space": space} for row in answer.rows]
@@ -82,7 +82,7 @@ class HubUsage:
         """Return the ``/usage`` response for all spaces."""
         now_s, (asked_s, present) = time.time(), self._read()
         if now_s - asked_s > 4 * COLLECT_EVERY_S:  # the service does not run
-            present = [_at_rest(row) for row in present]
+            present = [_as_idle(row) for row in present]
         table = self.limits.read()
         for row in present:
             if row.get("rests"):
@@ -99,6 +99,6 @@ class HubUsage:
         return asked_s, present
 
 
-def _at_rest(row: dict[str, Any]) -> dict[str, Any]:
+def _as_idle(row: dict[str, Any]) -> dict[str, Any]:
     now = {**dict.fromkeys(RESOURCES, 0), "disk": row["now"].get("disk", 0)}
     return {**row, "now": now, "rests": True}

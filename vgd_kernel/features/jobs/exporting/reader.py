@@ -91,7 +91,7 @@ def read_order(document: FlowDocument) -> Order:
             f"{mention(nodes[error.args[1][0]])} is part of a loop, but other engines run each "
             "notebook only once. Remove a wire."
         ) from None
-    notes = tuple(_left_behind(document, nodes, set(ordered)))
+    notes = tuple(_notes_on_omitted(document, nodes, set(ordered)))
     return Order({id: sources[id] for id in ordered if id in sources}, notes)
 
 
@@ -148,7 +148,7 @@ def _sources(
     return tuple(sorted(sources, key=lambda node: str(node["id"])))
 
 
-def _left_behind(
+def _notes_on_omitted(
     document: FlowDocument, enabled: Mapping[str, Node], carried: set[str]
 ) -> Iterator[str]:
     for node in document:

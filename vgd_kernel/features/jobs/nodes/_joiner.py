@@ -80,7 +80,7 @@ def branches_of(upstream: Upstream, id: str) -> list[Branch]:
     return [
         _branch(upstream, sender, last, first)
         for sender in senders
-        for last, first in _strands(upstream, sender, set())
+        for last, first in _chains(upstream, sender, set())
     ]
 
 
@@ -88,7 +88,7 @@ def is_step(node: UpstreamNode) -> bool:
     return node.config is not None and node.config.spec.step
 
 
-def _strands(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[str, str]]:
+def _chains(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[str, str]]:
     """Yield the last and first node of each unbranched chain whose messages a node passes on."""
     first, chain = last, set[str]()
     while not _combines(upstream, first) and first not in chain:
@@ -99,7 +99,7 @@ def _strands(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[st
         elif senders and first not in seen:
             seen.add(first)
             for sender in senders:
-                yield from _strands(upstream, sender, seen)
+                yield from _chains(upstream, sender, seen)
             return
     yield last, first
 
@@ -214,7 +214,7 @@ class InputJoiner:
         """Return a message for each run that is due now; none while the step waits."""
         upstream = self._ctx.upstream()
         branches = branches_of(upstream, self._ctx.id)
-        candidates = _carrying(branches, msg)
+        candidates = _candidate_branches(branches, msg)
         if not candidates:
             return [msg]
         round = self._add(msg, candidates, is_repeat)
@@ -335,7 +335,7 @@ def joining(ctx: Context, receive: Callable[[Message], Awaitable[None]]) -> Rece
     return receive_joined
 
 
-def _carrying(branches: list[Branch], msg: Message) -> list[Branch]:
+def _candidate_branches(branches: list[Branch], msg: Message) -> list[Branch]:
     """Return the branches by which a message may have come; none if it was sent directly."""
     sender, steps = msg.pop(SENDER, None), msg.get("steps")
     step = next(reversed(steps), None) if isinstance(steps, dict) else None

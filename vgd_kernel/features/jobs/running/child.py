@@ -50,10 +50,10 @@ class ParentChannel:
             # an interrupt may orphan some of them
             self._children = descendants(os.getpid())
             self.is_stopping = True
-            _say(f"stopping the run; it has {STOP_GRACE_S:g} s to clean up")
+            _write_log_line(f"stopping the run; it has {STOP_GRACE_S:g} s to clean up")
             if self.on_stop():
                 time.sleep(max(0.0, deadline - time.monotonic()))
-                _say("the run did not stop in time and is being killed")
+                _write_log_line("the run did not stop in time and is being killed")
         finally:
             self.exit()
 
@@ -109,7 +109,7 @@ def serve(carry_out: Callable[[dict[str, Any], ParentChannel], dict[str, Any]]) 
     reports.end(answer)
 
 
-def _say(text: str) -> None:
+def _write_log_line(text: str) -> None:
     """Write a line to the log. If its reader is gone, keep prints in cleanup code working."""
     try:
         os.write(2, f"--- {text}\n".encode())

@@ -119,7 +119,7 @@ class RunProcessPool:
         while len(waiting) < count:
             started = loop.create_task(self._start(command))
             waiting.append(started)
-            loop.call_later(IDLE_S, _give_up, waiting, started)
+            loop.call_later(IDLE_S, _discard_prestarted, waiting, started)
 
     async def close(self) -> None:
         started = [each for waiting in self._waiting.values() for each in waiting]
@@ -147,7 +147,7 @@ class RunProcessPool:
         return Started(process, output)
 
 
-def _give_up(waiting: list[Starting], started: Starting) -> None:
+def _discard_prestarted(waiting: list[Starting], started: Starting) -> None:
     if started in waiting:
         waiting.remove(started)
         started.add_done_callback(lambda task: _end(task.result()))

@@ -149,7 +149,7 @@ class Runner:
             else:
                 if own is not None:
                     prepared.task["bundle"] = await own.build_here()
-                results = await self._here(prepared, progress, active)
+                results = await self._run_locally(prepared, progress, active)
             files = await asyncio.to_thread(files_of, prepared.folder)
             others = [file for file in files if file != prepared.output]
             masked = {name: to_jsonable(results[name], numbers="kept") for name in results}
@@ -165,7 +165,7 @@ class Runner:
             write_record(prepared.folder, prepared.record | ended)
         return outcome
 
-    async def _here(
+    async def _run_locally(
         self, prepared: _Prepared, progress: OnProgress, active: ActiveRun
     ) -> dict[str, Any]:
         environment = {**self._environment, **prepared.environment}

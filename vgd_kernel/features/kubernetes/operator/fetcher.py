@@ -61,7 +61,7 @@ class Fetcher:
                     request = answer.next_request
                     self._allowed(str(request.url))
         except TimeoutError:
-            raise self._late(first) from None
+            raise self._timeout_error(first) from None
         except httpx.HTTPError as error:
             raise _failed(first, str(error) or type(error).__name__) from None
         raise _failed(first, f"more than {MAX_REDIRECTS} redirects")
@@ -107,7 +107,7 @@ class Fetcher:
                         raise too_large(f"{file.path} is {size_bytes:,} bytes", self.limit_bytes)
                     return await git.run("cat-file", "blob", blob)
             except TimeoutError:
-                raise self._late(url) from None
+                raise self._timeout_error(url) from None
 
     def _allowed(self, text: str) -> httpx.URL:
         try:
@@ -126,7 +126,7 @@ class Fetcher:
             )
         return url
 
-    def _late(self, url: httpx.URL) -> ResourceError:
+    def _timeout_error(self, url: httpx.URL) -> ResourceError:
         return _failed(url, f"it took more than {self.limit_s:g} s (operator.fetchSeconds)")
 
 

@@ -59,7 +59,7 @@ class Autoscaler:
         if self._target is None:
             self._target = pods
             self._needs.append((now_s, pods))
-        target, need = self._target, _need(rules, self._target, reading)
+        target, need = self._target, _pods_needed(rules, self._target, reading)
         if need <= target:
             self._pressed_since = None
         elif self._pressed_since is None:
@@ -76,7 +76,7 @@ class Autoscaler:
         return self._target
 
 
-def _need(rules: Autoscaling, target: int, reading: Reading) -> int:
+def _pods_needed(rules: Autoscaling, target: int, reading: Reading) -> int:
     need = math.ceil(reading.queued / rules.queued_per_replica)
     if reading.latencies_s:
         lateness = 1000 * statistics.median(reading.latencies_s) / rules.latency_milliseconds

@@ -214,7 +214,7 @@ class SeriesStore:
                         "DELETE FROM block WHERE tier = ? AND recorded_s < ? AND (is_rolled OR ?)",
                         (tier, self._recorded_s - keep_s, tier == len(STEPS_S) - 1),
                     )
-            while self.size_bytes() > self._retention.size_bytes and self._shed():
+            while self.size_bytes() > self._retention.size_bytes and self._delete_oldest():
                 pass
             unused = self._database.read(
                 "SELECT id FROM series WHERE NOT EXISTS (SELECT 1 FROM block WHERE series = id)"
@@ -224,7 +224,7 @@ class SeriesStore:
                     connection.executemany("DELETE FROM series WHERE id = ?", unused)
                 self._load_series()
 
-    def _shed(self) -> bool:
+    def _delete_oldest(self) -> bool:
         """Delete the oldest tenth of the largest tier; return False if there is none."""
         tiers = self._database.read(
             "SELECT sum(length(data)), tier, count(*) FROM block GROUP BY tier"

@@ -59,7 +59,7 @@ def _save(api: AdminApi, request: AdminRequest) -> Answer:
     else:
         facts = request.fields()
         text = str(facts.pop("text", ""))
-        content = "".join([*map(_fact, facts.items()), text]).encode()
+        content = "".join([*map(_metadata_line, facts.items()), text]).encode()
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_bytes(content)
@@ -109,6 +109,6 @@ def _split(text: str) -> tuple[dict[str, str], list[str]]:
     return facts, []
 
 
-def _fact(pair: tuple[str, Any]) -> str:
+def _metadata_line(pair: tuple[str, Any]) -> str:
     name, value = pair
     return f"// {name}: {' '.join(str(value).splitlines())}\n"

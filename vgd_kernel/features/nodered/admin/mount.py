@@ -150,7 +150,7 @@ class AdminMount:
         except Exception as error:
             logger.exception("%s %s failed", request.method, path)
             return error_answer(RefusedError(f"{type(error).__name__}: {error}", status=500))
-        return _unchanged(answer, request)
+        return _apply_etag(answer, request)
 
 
 def token_of(request: AdminRequest) -> str | None:
@@ -181,7 +181,7 @@ async def _allow(text: str, scope: Any, path: str, receive: Receive) -> Answer:
     return 200, (("Allow", text), kind), text.encode()
 
 
-def _unchanged(answer: Answer, request: AdminRequest) -> Answer:
+def _apply_etag(answer: Answer, request: AdminRequest) -> Answer:
     """Return 304 if the client's ETag matches the response."""
     known = request.headers.get("if-none-match")
     if known is None or request.method != "GET" or answer[0] != 200:

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from vgd_kernel.model.registry import Registry
 
 
-def _equip(setup: Mapping[str, Any]) -> tuple[Registry, RunOptions]:
+def _registry_and_options(setup: Mapping[str, Any]) -> tuple[Registry, RunOptions]:
     from vgd_kernel.engine import RunOptions
     from vgd_kernel.equipment import make_services
     from vgd_kernel.model.registry import installed
@@ -47,7 +47,7 @@ async def _serve(descriptor: int) -> None:
 
     print_no_secrets()
     link = Link()
-    share = Share(link, _equip)
+    share = Share(link, _registry_and_options)
     logging.basicConfig(level=logging.INFO, format="%(message)s", handlers=[LinkLog(link)])
     end = socket.socket(fileno=descriptor)
     end.set_inheritable(False)

@@ -96,7 +96,7 @@ class EditorBackend:
         if not str(request.headers.get("content-type")).startswith("application/json"):
             raise RefusedError("Send the arguments as application/json.", status=415)
         for permission in (*PERMISSIONS, self._permission(question, args)):
-            if not _may(user, permission):
+            if not _has_permission(user, permission):
                 text = f"This requires the permission {permission}. Log in as a user who has it."
                 raise RefusedError(text, status=403, code="forbidden")
         if question == "editor.session":
@@ -144,8 +144,8 @@ class EditorBackend:
             "title": api.files.flows.name,
             "user": user.name if user else "",
             "isAnonymous": user is not None and user.anonymous,
-            "mayEdit": _may(user, "flows.write"),
-            "mayInject": _may(user, "inject.write"),
+            "mayEdit": _has_permission(user, "flows.write"),
+            "mayInject": _has_permission(user, "inject.write"),
             "readsFiles": self._reads_files,
             "adminRoot": api.admin_root,
             "nodeRoot": api.node_root,
@@ -187,5 +187,5 @@ class EditorBackend:
         )
 
 
-def _may(user: User | None, permission: str) -> bool:
+def _has_permission(user: User | None, permission: str) -> bool:
     return user is None or allows(user.permissions, permission)

@@ -91,7 +91,7 @@ def plan_processes(
     """
     bonds = Bonds(entries)
     weights = {
-        tab: sum(_works(entries[id]) for id in needed) for tab, needed in bonds.needs.items()
+        tab: sum(_is_flow_node(entries[id]) for id in needed) for tab, needed in bonds.needs.items()
     }
     bound = {LOOSE, *islands, *(bond.tabs[0] for bond in bonds.all if bond.is_to_main)}
     groups = [
@@ -116,7 +116,7 @@ def plan_processes(
     return ProcessPlan(entries, homes, bonds.needs, reasons)
 
 
-def _works(entry: Entry) -> bool:
+def _is_flow_node(entry: Entry) -> bool:
     return bool(entry.get("z")) and entry["type"] not in ("comment", "group")
 
 
