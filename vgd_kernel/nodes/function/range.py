@@ -103,11 +103,11 @@ class Range(Node):
         if low > high:
             low, high, first, last = high, low, last, first
         if self.round:
-            first, last = _up(first), -_up(-last)
+            first, last = _ceil(first), -_ceil(-last)
         return low, high, first, last
 
 
-def _up(number: float) -> float:
+def _ceil(number: float) -> float:
     """Return ``Math.ceil(number)``, also for non-finite numbers."""
     return float(math.ceil(number)) if math.isfinite(number) else number
 

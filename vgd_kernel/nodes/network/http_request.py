@@ -245,7 +245,7 @@ class Requester:
     def _call(self, msg: Message) -> HttpCall | None:
         """Build a message's request. Return None after reporting a warning or an error."""
         config, ctx = self._config, self._ctx
-        url = config.url or _called(msg, "url", "indexOf")
+        url = config.url or _string_property(msg, "url", "indexOf")
         if msg.get("url") and config.url and config.url != msg["url"]:
             ctx.log(_OVERRIDE, level="warn", msg=msg)
         if self._render is not None:
@@ -261,7 +261,7 @@ class Requester:
         method: str = config.method
         if msg.get("method"):
             if method == "use":
-                method = _called(msg, "method", "toUpperCase").upper()
+                method = _string_property(msg, "method", "toUpperCase").upper()
             else:
                 ctx.log(_OVERRIDE, level="warn", msg=msg)
         headers = self._headers(msg)
@@ -291,7 +291,7 @@ class Requester:
             self._timeout(msg),
             follow is UNDEFINED or truthy(follow),
             self._proxy_of(url),
-            self._context or self._unchecked(msg),
+            self._context or self._unverified_tls(msg),
             self._tls.server_name("") if self._tls is not None else "",
         )
 
@@ -346,7 +346,7 @@ class Requester:
             return min(number, MAX_TIMEOUT_MS) / 1000
         return self._timeout_s
 
-    def _unchecked(self, msg: Message) -> ssl.SSLContext | None:
+    def _unverified_tls(self, msg: Message) -> ssl.SSLContext | None:
         """Return a context without certificate verification, if the message asks for one."""
         value = msg.get("rejectUnauthorized", True)
         if isinstance(value, str) and value.lower() in ("true", "false"):
@@ -447,7 +447,7 @@ def _cause(error: RequestError) -> dict[str, Any]:
     return ErrorValue(str(error), code=error.code)
 
 
-def _called(msg: Message, key: str, function: str) -> str:
+def _string_property(msg: Message, key: str, function: str) -> str:
     """Return a string property, or raise the TypeError that Node-RED raises for other types."""
     value = msg.get(key) or ""
     if not isinstance(value, str):

@@ -121,13 +121,13 @@ class HttpResponseNode(Node):
                 if response.stream is not None:
                     streams.write(response.stream, piece_of(msg), msg.get("payload"))
             except Exception:
-                ctx.after(LAST_ANSWER_S, _answer_at_last, response)
+                ctx.after(LAST_ANSWER_S, _send_fallback_error, response)
                 raise
 
         return receive
 
 
-def _answer_at_last(response: HttpResponse) -> None:
+def _send_fallback_error(response: HttpResponse) -> None:
     """Send a 500 after a failed response, unless a catch node has led to another response."""
     if not response.is_answered:
         kind = ("Content-Type", "text/plain; charset=utf-8")

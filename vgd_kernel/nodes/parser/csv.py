@@ -136,7 +136,7 @@ class Csv(Node):
             nulls=self.include_null_values,
         )
 
-    def _both(self, options: CsvOptions, ctx: Context) -> tuple[Reader, Writer]:
+    def _reader_and_writer(self, options: CsvOptions, ctx: Context) -> tuple[Reader, Writer]:
         def warn(text: str) -> None:
             ctx.log(text, level="warn")
 
@@ -154,13 +154,13 @@ class Csv(Node):
         rfc, options = self.rules == "rfc", self._options()
         ctx.status()
         try:
-            reader, writer = self._both(options, ctx)
+            reader, writer = self._reader_and_writer(options, ctx)
         except ExpressionError:
             ctx.log(BAD_TEMPLATE, level="warn")
             ctx.status("red", "dot", BAD_TEMPLATE)
             return None
         source = CsvInput(ctx, options, reader, one=self.multi == "one")
-        keep(ctx, source, reader, writer)
+        persist_state(ctx, source, reader, writer)
 
         def receive(msg: Message) -> None:
             if rfc:
@@ -201,7 +201,7 @@ def _unescaped(text: str, escapes: Mapping[str, str]) -> str:
     return text
 
 
-def keep(ctx: Context, source: CsvInput, reader: Reader, writer: Writer) -> None:
+def persist_state(ctx: Context, source: CsvInput, reader: Reader, writer: Writer) -> None:
     """Restore the buffered rows, column names and header state, and register them for saving."""
     first = list(reader.names)
 

@@ -84,7 +84,7 @@ class Json(Node):
         get, put = compile_input(path, "msg", ctx), compile_target(path, "msg", ctx)
         to_object, to_string = self.action != "str", self.action != "obj"
         indent = 4 if self.pretty else None
-        check = _Check()
+        check = _SchemaCache()
 
         def receive(msg: Message) -> None:
             validate = check.of(msg)
@@ -108,7 +108,7 @@ class Json(Node):
         return receive
 
 
-class _Check:
+class _SchemaCache:
     """Caches the most recently compiled schema."""
 
     def __init__(self) -> None:

@@ -178,7 +178,7 @@ class Arguments:
             return _spliced(self._text, old, edits)
         if isinstance(value, str) and (code := self._formatted(old, value)):
             return code
-        pieces = list(self._kept(old, piece, new))
+        pieces = list(self._common_parts(old, piece, new))
         names = [name for part, _ in pieces for name in self._variables(part)]
         if set(self._variables(old)) - set(names):
             self._lose(old, value)
@@ -234,7 +234,7 @@ class Arguments:
         is_simple = code.count("'") == 2 and '"' not in code
         return code.replace("'", '"') if is_simple and self._text.plain(old)[-1] == '"' else code
 
-    def _kept(
+    def _common_parts(
         self, old: ast.expr, piece: _Piece, new: ast.expr
     ) -> Iterator[tuple[ast.expr, ast.expr]]:
         """Yield each part of ``old`` that uses variables, with its equal part in ``new``."""

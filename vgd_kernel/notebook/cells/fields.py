@@ -312,7 +312,7 @@ class _Node:
             return []
         return [each.edit() for each in calls.values()] or [Edit(0, 0)]
 
-    def _wanted(self, step: Step, keys: Collection[str]) -> Entry:
+    def _target_entry(self, step: Step, keys: Collection[str]) -> Entry:
         """Return the entry after a step, with live IDs and the target's values for ``keys``."""
         target, entry = self._editor.target[self._id], self._editor.replay.to_live(step.after or {})
         rest = {key: value for key, value in entry.items() if key not in keys}
@@ -321,7 +321,7 @@ class _Node:
     def _fields(self, step: Step, keys: Collection[str]) -> Changes | None:
         """Return the changes of a call whose keywords are fields, or of a tab's parameters."""
         written = written_arguments(self._editor.replay, step)
-        target_fields = written_fields(self._editor.replay.to_fresh(self._wanted(step, keys)))
+        target_fields = written_fields(self._editor.replay.to_fresh(self._target_entry(step, keys)))
         before = step.before or {}
         if step.call.method == "configure":
             rows = [row for row in target_fields["env"] if row not in (before.get("env") or ())]
@@ -343,9 +343,9 @@ class _Node:
     ) -> Changes | None:
         """Return the changes of a node method or of ``configure``."""
         replay = self._editor.replay
-        written, wanted = written_arguments(replay, step), self._wanted(step, keys)
+        written, wanted = written_arguments(replay, step), self._target_entry(step, keys)
         sets = partial(keys_of, replay, step)
-        old, new = (self._in_style(step, each) for each in (self._wanted(step, ()), wanted))
+        old, new = (self._in_style(step, each) for each in (self._target_entry(step, ()), wanted))
         if old is None or new is None:
             return None
         if "z" in keys and step.call.type and not signature.cls.spec.config:

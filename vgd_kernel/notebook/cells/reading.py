@@ -112,7 +112,7 @@ def _chain_marks(statement: ast.stmt, ran: ast.stmt, calls: Sequence[Call]) -> d
     if any(call.method in ("Flow", "replace") for call in building):
         raise _OpaqueError
     for code, call in marks.items():
-        _learn_call(code, call, marks)
+        _record_call_values(code, call, marks)
     return dict(marks)
 
 
@@ -131,7 +131,7 @@ def receiver_of(code: ast.AST) -> ast.expr:
     return code.func.value
 
 
-def _learn_call(code: ast.AST, call: Call, marks: Container[ast.AST]) -> None:
+def _record_call_values(code: ast.AST, call: Call, marks: Container[ast.AST]) -> None:
     known = call.known = dict(call.known)
     args = [code.right] if isinstance(code, ast.BinOp) else getattr(code, "args", [])
     keywords: list[ast.keyword] = getattr(code, "keywords", [])
@@ -151,10 +151,12 @@ def _learn_call(code: ast.AST, call: Call, marks: Container[ast.AST]) -> None:
     rest = {name: value for name, value in call.kwargs.items() if name not in named}
     pairs += [(each.value, call.kwargs[each.arg] if each.arg else rest) for each in keywords]
     for expression, value in pairs:
-        _learn(expression, value, known, marks)
+        _record_values(expression, value, known, marks)
 
 
-def _learn(code: ast.expr, value: Any, known: dict[str, Any], marks: Container[ast.AST]) -> None:
+def _record_values(
+    code: ast.expr, value: Any, known: dict[str, Any], marks: Container[ast.AST]
+) -> None:
     """Record the values of an argument's smallest subexpressions that a replay cannot evaluate."""
     if code in marks:
         return
@@ -169,7 +171,7 @@ def _learn(code: ast.expr, value: Any, known: dict[str, Any], marks: Container[a
             items, nodes = [], [None]
     if len(items) == len(nodes) and not any(isinstance(each, ast.Starred) for each in items):
         for item, each in zip(items, nodes, strict=True):
-            _learn(item, each, known, marks)
+            _record_values(item, each, known, marks)
         return
     if any(each in marks for each in ast.walk(code)):
         raise _OpaqueError
@@ -179,7 +181,7 @@ def _learn(code: ast.expr, value: Any, known: dict[str, Any], marks: Container[a
         with suppress(SyntaxError, *EVALUATION_ERRORS):
             written = literal(value) if isinstance(value, Symbol | dict) else "_"
             for part, other in operands(code, parse_python(written, mode="eval").body) or ():
-                _learn(part, Values({}).of(other), known, marks)
+                _record_values(part, Values({}).of(other), known, marks)
         if not _gives(code, value, known):
             known[key_of(code)] = value
 

@@ -177,7 +177,7 @@ class Reruns:
         previous = next((each for each in self._steps[1:] if each.id == cell.id), None)
         if previous is not None and (previous.builds or previous.id in self.stale):
             order = self._order_with(step)
-            undone = self._rewind(_shared(self._steps, order))
+            undone = self._rewind(_common_prefix_length(self._steps, order))
             own = next(each for each in undone if each.step is previous)
             by_step = {each.step.id: each for each in undone}
             index = order.index(step)
@@ -221,7 +221,9 @@ class Reruns:
             self._unbind(step.assigned)
             self.stale.pop(step.id, None)
             if step.changes:
-                self._say(f'The changes of a deleted cell ("{_first_line(step)}") were reverted.')
+                self._warn_once(
+                    f'The changes of a deleted cell ("{_first_line(step)}") were reverted.'
+                )
         self._repeat([each for each in undone if each.step not in deleted])
         self._bind(self._scope(), variables)
         self._store_record()
@@ -315,10 +317,10 @@ class Reruns:
             if (step := steps.get(id)) and (own := names & step.used.keys()):
                 own -= {str(entry.get("variable")) for entry in self._flow}  # each run reads it
                 changed = {name for name in own if step.used[name] != self._plain_value(name)}
-                self._outdate(step, (step.outdated - own) | changed)
+                self._set_outdated(step, (step.outdated - own) | changed)
             names -= names_in(sources[id]).assigned
 
-    def _outdate(self, step: _Step, names: set[str]) -> None:
+    def _set_outdated(self, step: _Step, names: set[str]) -> None:
         """Record which changed variables make a step stale, and warn on the canvas."""
 
         def request() -> str:
@@ -360,7 +362,7 @@ class Reruns:
     def _insert(self, step: _Step, attempt: _Attempt, changed: set[str]) -> None:
         """Move a cell that ran without a rewind to its place among the others."""
         order = self._order_with(step)
-        start = _shared(self._steps, order)
+        start = _common_prefix_length(self._steps, order)
         if order[start:] == [step]:
             self._check_variables(step, attempt.given, self._scope(start))
             self._steps = order
@@ -402,7 +404,7 @@ class Reruns:
                 if fresh.get(key, None if key == id else id) != id:
                     self.stale.setdefault(step.id, _other_node(step, key))
         for key in sorted(key for key in others if fresh.get(key) != key):
-            self._say(_other_node(last, key))
+            self._warn_once(_other_node(last, key))
 
     def _check_removals(self, step: _Step) -> None:
         """Mark a cell that failed to find a node as stale, if a cell below it removes nodes."""
@@ -421,7 +423,7 @@ class Reruns:
         self._write(attempt.entries)
         self._unbind(self._variables().keys() - attempt.variables.keys())
         self._namespace.update(attempt.variables)
-        self._say("The cell did not finish, so the flow is as it was before the cell ran.")
+        self._warn_once("The cell did not finish, so the flow is as it was before the cell ran.")
 
     def _store_record(self) -> None:
         self._program.executions[:] = [step.execution for step in self._steps if step.execution]
@@ -523,13 +525,13 @@ class Reruns:
         if self._attempt is None or self._attempt.later is None:
             for step in self._steps:
                 if step.id in self.stale:
-                    self._say(self.stale[step.id])
+                    self._warn_once(self.stale[step.id])
         running = self._attempt.step.cell if self._attempt else self._creator
         for id, source in running.notebook_sources.items():
             if id == running.id:  # Run All is about to run the cells below
                 break
             if id in self._missing and source.strip():
-                self._say(self._missing[id])
+                self._warn_once(self._missing[id])
 
     def succeed(self, earlier: Reruns) -> None:
         """Record the cells that extended this flow's previous version; they must run again."""
@@ -540,7 +542,7 @@ class Reruns:
         if earlier.stale:  # its canvas would still ask for the cell that is running now
             earlier.stale = requests or earlier.stale
 
-    def _say(self, message: str) -> None:
+    def _warn_once(self, message: str) -> None:
         if message not in self._said:
             self._said.add(message)
             logging.getLogger(__name__).warning('Flow "%s": %s', self._flow.name, message)
@@ -548,7 +550,7 @@ class Reruns:
             self._flow._backend.notify("warn", message)
 
 
-def _shared(one: list[_Step], other: list[_Step]) -> int:
+def _common_prefix_length(one: list[_Step], other: list[_Step]) -> int:
     """Return the length of the common prefix of two lists of steps."""
     pairs = enumerate(zip(one, other, strict=False))
     return next((index for index, (a, b) in pairs if a is not b), min(len(one), len(other)))

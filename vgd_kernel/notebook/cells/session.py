@@ -244,7 +244,7 @@ class CellSession:
         target = self._sync.preview(data)
         done = self._steps.get(step, _Step()) if replay else _Step()
         cells, plan, choices = (
-            _replayed(done.cells, texts),
+            _inverse(done.cells, texts),
             None,
             {**done.choices, **(choices or {})},
         )
@@ -449,7 +449,7 @@ def _refused(refusal: EditRefused) -> dict[str, Any]:
     return {"state": "refused", "message": str(refusal), "cell": refusal.cell_id}
 
 
-def _replayed(done: Cells, sources: Mapping[str, str]) -> Cells:
+def _inverse(done: Cells, sources: Mapping[str, str]) -> Cells:
     """Return the inverse of a text change, or an empty one if its cells have changed since."""
     undone = {id: (after, before) for id, (before, after) in done.items()}
     return undone if all(sources.get(id) == now for id, (now, _) in undone.items()) else {}

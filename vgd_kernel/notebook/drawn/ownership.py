@@ -285,7 +285,7 @@ def in_any_of(
 
 def has_moved(record: Record, contents: Contents) -> bool:
     """Return whether a record's flow is no longer created by the cell that the record names."""
-    home = _home(record, contents)
+    home = _creating_cell(record, contents)
     return bool(contents.cells) if home is None else contents.cells[home].id != record.anchor.cell
 
 
@@ -296,7 +296,7 @@ def own_record(flow: Claimant, contents: Contents, records: Sequence[Record]) ->
     for record in records:
         if record.key in flow.taken or record.anchor.index != flow.index:
             continue
-        home = _home(record, contents)
+        home = _creating_cell(record, contents)
         is_same_cell = anchor.cell == record.anchor.cell and not anchor.cell.isdigit()
         if (anchor.cell and is_same_cell) or (home is not None and home == position):
             own.append(record)
@@ -329,7 +329,7 @@ def _under_former_name(flow: Claimant, contents: Contents, empty: Record) -> Own
             continue
         sheet = replace(record.sheet, flow=flow.name)
         if anchor.source in map(digest, _before_renaming(source, flow.name, former)):
-            if is_same_cell or _home(record, contents) is None:
+            if is_same_cell or _creating_cell(record, contents) is None:
                 return Ownership(replace(record, sheet=sheet, revision=record.revision + 1))
         elif is_same_cell and _similarity(sheet, flow) >= _APPLICABLE:
             is_moved = any(_creates(each, former) for each in sources)
@@ -353,7 +353,7 @@ def _before_renaming(source: str, name: str, former: str) -> list[str]:
     return [*one, source.replace(name, former)]
 
 
-def _home(record: Record, contents: Contents) -> int | None:
+def _creating_cell(record: Record, contents: Contents) -> int | None:
     """Return the index of the cell that creates the flow of a record; None when none does."""
     anchor, cells = record.anchor, list(enumerate(contents.cells))
     unchanged = [at for at, cell in cells if digest(cell.source) == anchor.source]

@@ -125,7 +125,7 @@ class Supervisor:
             self._unsent.clear()
             if self._is_idle:
                 self._timer.cancel()
-                self._look_later(BUSY_CHECK_S)
+                self._schedule_check(BUSY_CHECK_S)
 
     def _request(self, call: str, /, **arguments: Any) -> Promise:
         promise = Promise()
@@ -194,7 +194,7 @@ class Supervisor:
         max_bytes = self._policy.output_mib << 20 if self.is_limited else sys.maxsize
         self._inlet = FrameReader(fork.channel, max_bytes, self._take, self._hang_up)
         self._meter = Meter(fork.process, self._policy, fork.scratch)
-        self._look_later(BUSY_CHECK_S)
+        self._schedule_check(BUSY_CHECK_S)
 
     def _kill(self, verdict: FlowError | None) -> None:
         """Kill the worker. Without a ``verdict``, its exit code determines the error."""
@@ -224,18 +224,18 @@ class Supervisor:
             how = "with its zygote" if code is None else f"on a signal: {signal.strsignal(-code)}"
         return SandboxError(f"The sandbox process exited {how}. A new one takes over.", "crash")
 
-    def _look_later(self, delay_s: float) -> None:
+    def _schedule_check(self, delay_s: float) -> None:
         self._is_idle = delay_s == IDLE_CHECK_S
-        self._timer = asyncio.get_running_loop().call_later(delay_s, self._look)
+        self._timer = asyncio.get_running_loop().call_later(delay_s, self._check_limits)
 
-    def _look(self) -> None:
+    def _check_limits(self) -> None:
         if not self.is_limited:
             return
         job = next(iter(self._jobs), 0) if self._is_open else _OPENING
         has_sent, self._has_sent = self._has_sent, False
         if not job and self._is_idle:
             self._inlet.used_bytes = 0
-        self._look_later(BUSY_CHECK_S if job else IDLE_CHECK_S)
+        self._schedule_check(BUSY_CHECK_S if job else IDLE_CHECK_S)
         verdict = self._meter.look(job, is_loading=not self._is_open, has_sent=has_sent)
         if verdict is not None:
             self._kill(verdict)

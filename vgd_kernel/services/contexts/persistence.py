@@ -238,7 +238,9 @@ class StatePersister:
             self._custody.acknowledge(number)
         return True
 
-    async def _look(self, ledger: ChangeTracker, *, whole: bool) -> tuple[Batch, float, int]:
+    async def _collect_changes(
+        self, ledger: ChangeTracker, *, whole: bool
+    ) -> tuple[Batch, float, int]:
         """Return the changes, the seconds spent finding them, and the accepted messages covered."""
         custody = self._custody
         if custody is None or not custody.is_on:
@@ -270,7 +272,7 @@ class StatePersister:
         async with self._lock:
             if self._ledger is None:
                 return 0.0
-            batch, took_s, covered = await self._look(self._ledger, whole=whole)
+            batch, took_s, covered = await self._collect_changes(self._ledger, whole=whole)
             if batch and self.has_checkpoints and not await self._is_sent():
                 self._ledger.undo(batch)
                 return took_s
@@ -314,7 +316,7 @@ class StatePersister:
         async with self._lock:
             if is_needed() and self._contexts is not None:
                 self._ledger = self._open(self._contexts, {})
-                batch, _, _ = await self._look(self._ledger, whole=True)
+                batch, _, _ = await self._collect_changes(self._ledger, whole=True)
                 if self.has_checkpoints:
                     await self._is_sent()
                 await self._keep(self._ledger, batch)
@@ -329,7 +331,7 @@ class StatePersister:
         async with self._lock:
             if self._contexts is None:
                 return {}
-            batch, _, _ = await self._look(self._open(self._contexts, {}), whole=True)
+            batch, _, _ = await self._collect_changes(self._open(self._contexts, {}), whole=True)
             return {key: data for key, data in batch.items() if data is not None}
 
     async def _keep(self, ledger: ChangeTracker, batch: Batch) -> None:

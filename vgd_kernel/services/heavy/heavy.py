@@ -61,7 +61,7 @@ class Heavy:
                 call = partial(self._pool.in_thread, folder.wrap(work))
             case "process":
                 packed = folder.portable(_packed(work), is_remote=False)
-                call = _away(partial(self._pool.in_process, packed, folder=folder))
+                call = _without_requests(partial(self._pool.in_process, packed, folder=folder))
             case "dask":
                 task = (
                     folder.portable(_packed(work), is_remote=True),
@@ -69,7 +69,7 @@ class Heavy:
                     ctx.node_type,
                     partial(ctx.log, level="warn"),
                 )
-                call = _away(partial(self._tasks.perform, *task, folder=folder))
+                call = _without_requests(partial(self._tasks.perform, *task, folder=folder))
             case "loop":
                 raise ValueError("work on the loop needs no service")
         place.open()
@@ -94,7 +94,7 @@ def _packed(work: Work) -> bytes:
         ) from None
 
 
-def _away(call: Call) -> Call:
+def _without_requests(call: Call) -> Call:
     """Wrap a remote call so that open HTTP requests stay in this process."""
 
     async def leaving(value: Any) -> Any:

@@ -110,7 +110,7 @@ class DirectV8:
             native.object_get(port, self._context, self._text(name)) for name in (b"join", b"cell")
         )
         self._clock = ctypes.c_double.from_address(native.buffer_data(cell))
-        self._callbacks = tuple(map(_CALLBACK, (self._knock, self._tick, self._make_realm)))
+        self._callbacks = tuple(map(_CALLBACK, (self._on_ask, self._on_clock, self._make_realm)))
         functions = (ctypes.c_void_p * len(self._callbacks))()
         for index, callback in enumerate(self._callbacks):
             address = ctypes.cast(callback, ctypes.c_void_p)
@@ -203,11 +203,11 @@ class DirectV8:
         while self._native.run_task(self._platform, self._isolate, 0):
             pass
 
-    def _tick(self, _call: int) -> None:
+    def _on_clock(self, _call: int) -> None:
         """Handle ``__host.clock()``."""
         self._clock.value = perf_counter() * 1000
 
-    def _knock(self, _call: int) -> None:
+    def _on_ask(self, _call: int) -> None:
         """Handle ``__host.ask(text)``."""
         native, isolate = self._native, self._isolate
         question = self._call(self._question, isolate, self._context, self._global, 0, None)

@@ -116,7 +116,7 @@ class MiniRacerIsolate:
         try:
             text = self._v8().evaluate(source_bytes, timeout_s).decode()
         except EndedError as end:
-            raise self._why(end, timeout_s) from None
+            raise self._termination_error(end, timeout_s) from None
         if text[0] == "S":
             raise ExpressionError(_located(source) or text[1:])
         if text[0] == "X":
@@ -128,7 +128,7 @@ class MiniRacerIsolate:
         try:
             return self._v8().enter(text, timeout_s, settle=settle)
         except EndedError as end:
-            raise self._why(end, timeout_s) from None
+            raise self._termination_error(end, timeout_s) from None
 
     def answer(self, answer: Callable[[bytes], bytes]) -> None:
         """Answer what scripts ask by ``__host.ask``."""
@@ -166,7 +166,7 @@ class MiniRacerIsolate:
                 self.evaluate(loading.script(name[:-1]))
                 engine.parts.add(name)
 
-    def _why(self, end: EndedError, timeout_s: float) -> Exception:
+    def _termination_error(self, end: EndedError, timeout_s: float) -> Exception:
         if end.stuck:
             self._give_up()
             return _too_long(timeout_s)

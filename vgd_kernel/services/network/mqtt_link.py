@@ -29,7 +29,7 @@ MAX_UNSENT_BYTES = 4 * 1024 * 1024
 """Write buffer size above which publishers are asked to pause."""
 
 
-def _seen(future: asyncio.Future[bool]) -> None:
+def _retrieve_exception(future: asyncio.Future[bool]) -> None:
     """Retrieve a future's exception, so that asyncio does not log it."""
     if not future.cancelled():
         future.exception()
@@ -69,7 +69,7 @@ class Link(asyncio.Protocol):
         self._ping_timer: asyncio.TimerHandle | None = None
         self._reason = ""
         self.accepted: asyncio.Future[bool] = self._loop.create_future()
-        self.accepted.add_done_callback(_seen)
+        self.accepted.add_done_callback(_retrieve_exception)
         self.lost: asyncio.Future[str] = self._loop.create_future()
         self.properties: dict[str, Any] = {}
         self.cut = False

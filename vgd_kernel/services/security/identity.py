@@ -178,7 +178,7 @@ class Identity:
         """Return a listener context that requires no client certificate."""
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.minimum_version = ssl.TLSVersion.TLSv1_3
-        self._equip(context)
+        self._load_certificates(context)
         self._open_contexts.append(context)
         return context
 
@@ -217,11 +217,11 @@ class Identity:
             if grace:
                 context.check_times_by(self._check_time)
             context.load_verify_locations(self.folder / AUTHORITY)
-            self._equip(context)
+            self._load_certificates(context)
             self._contexts[key] = context
         return self._contexts[key]
 
-    def _equip(self, context: ssl.SSLContext) -> None:
+    def _load_certificates(self, context: ssl.SSLContext) -> None:
         context.load_cert_chain(self.folder / CERTIFICATE, self.folder / KEY)
         context.load_verify_locations(self.folder / REVOKED)
 
@@ -274,7 +274,7 @@ class Identity:
         self._seen = seen
         self._read()
         for context in (*self._contexts.values(), *self._open_contexts):
-            self._equip(context)
+            self._load_certificates(context)
         self._connections.cut(lambda peer: self._is_revoked(peer.serial))
         return True
 

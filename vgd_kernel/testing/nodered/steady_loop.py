@@ -27,7 +27,7 @@ MAX_PAUSE_S = 20.0
 """The clock resumes after they have been busy this long, because one may never finish."""
 
 
-class _Waits(selectors.DefaultSelector):
+class _TimedSelector(selectors.DefaultSelector):
     """A selector that adds up the time that the loop has waited, in ``passed_s``."""
 
     def __init__(self) -> None:
@@ -47,7 +47,7 @@ class _Waits(selectors.DefaultSelector):
         if timeout is not None and timeout <= 0:
             return super().select(0)
         self._rested_cpu_s = cpu_s
-        if self._stands_still():
+        if self._is_paused():
             began_s = monotonic()
             ready = super().select(PAUSE_S)
             self._stood_s += min(monotonic() - began_s, PAUSE_S)
@@ -57,7 +57,7 @@ class _Waits(selectors.DefaultSelector):
         self.passed_s += min(monotonic() - began_s, max_s)
         return ready
 
-    def _stands_still(self) -> bool:
+    def _is_paused(self) -> bool:
         if self.passed_s < self._look_s:
             return False
         if not self._neighbours.are_at_work():
@@ -72,7 +72,7 @@ class SteadyLoop(asyncio.SelectorEventLoop):
     """An event loop with a pausing clock. Other threads and processes sleep in real time."""
 
     def __init__(self) -> None:
-        self._waits = _Waits()
+        self._waits = _TimedSelector()
         super().__init__(self._waits)
 
     def time(self) -> float:

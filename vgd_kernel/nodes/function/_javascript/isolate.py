@@ -221,18 +221,18 @@ class JavaScriptFunction:
             if (deliveries := self._ctx.deliveries) is not None:
                 deliveries.refuse(self._ctx.id, msg)
             return
-        if self._ahead is not None and self._was_ahead(msg):
+        if self._ahead is not None and self._apply_lookahead(msg):
             return
-        if self._is_routine and self._took_alone(msg):
+        if self._is_routine and self._try_fast_path(msg):
             return
         self._queue.append(msg)
         if self._ready:
             if self._batch_size > 1:  # async code must reach its first await one message at a time
                 self._queue += self._ctx.following(self._handler, self._batch_size - 1)
-            if not self._runs_ahead():
+            if not self._run_lookahead():
                 self._flush()
 
-    def _took_alone(self, msg: Message) -> bool:
+    def _try_fast_path(self, msg: Message) -> bool:
         """Try the fast path of `_flush`: a single flat message, with no state to synchronize."""
         ctx, bridge, use = self._ctx, self._bridge, self._use
         if use is None or use is not self._sent_use or self._known or self._queue:
@@ -259,7 +259,7 @@ class JavaScriptFunction:
         bridge.originals[first] = msg
         text = b'{"key":"%s","first":%d,%s"parts":[%s]}' % (self._name, first, current, part)
         if self._outlasts and (hold := ctx.hold(msg)):
-            self._for(_Work([hold]), partial(self._call, [self], text))
+            self._run_for_inputs(_Work([hold]), partial(self._call, [self], text))
         else:
             self._call([self], text)
         self._tokens = {}
@@ -304,13 +304,13 @@ class JavaScriptFunction:
             work = _Work(holds)
             for token in tokens if self._waits else ():
                 self._awaited[token] = work.retain()
-            self._for(work, partial(self._call, run, text))
+            self._run_for_inputs(work, partial(self._call, run, text))
         else:
             self._call(run, text)
         if not (self._keeps or self._bridge.is_busy):
             self._tokens = {}  # a context value that a message holds would be compared forever
 
-    def _for(self, work: _Work | None, call: Callable[[], None]) -> None:
+    def _run_for_inputs(self, work: _Work | None, call: Callable[[], None]) -> None:
         """Call a function, attributing the timers that it starts to the inputs in ``work``."""
         self._work = work
         try:
@@ -510,7 +510,7 @@ class JavaScriptFunction:
 
     # running ahead
 
-    def _was_ahead(self, msg: Message) -> bool:
+    def _apply_lookahead(self, msg: Message) -> bool:
         """Apply a message's precomputed effects. Return False if there are none."""
         cached = self._ahead and self._ahead.take(msg)
         if not cached:
@@ -521,7 +521,7 @@ class JavaScriptFunction:
         self._apply_effects(effects)
         return True
 
-    def _runs_ahead(self) -> bool:
+    def _run_lookahead(self) -> bool:
         """Run the code on the queued message and later ones. Return whether it was handled."""
         ahead = self._ahead
         if not ahead or len(self._queue) > 1 or self._ctx.completion_heard or self._bridge.is_busy:
@@ -541,7 +541,7 @@ class JavaScriptFunction:
             self._resend_state()
             self._isolate.enter(b'{"forget":true}')
             return False
-        handled = self._was_ahead(msgs[0])
+        handled = self._apply_lookahead(msgs[0])
         if handled:
             self._queue.clear()
         return handled
@@ -599,7 +599,7 @@ class JavaScriptFunction:
     def _fire(self, id: int, repeat: bool) -> None:
         if not repeat:
             self._timers.pop(id, None)
-        self._for(self._awaited.pop(f"t{id}", None), partial(self._enter, {"fire": id}))
+        self._run_for_inputs(self._awaited.pop(f"t{id}", None), partial(self._enter, {"fire": id}))
 
 
 class FileFunction(JavaScriptFunction):

@@ -606,13 +606,13 @@ def translated(source: str, clocks: frozenset[str] = frozenset()) -> Translation
         exec(statements.source(), _NAMES, namespace)  # noqa: S102 - generated code
     except (UnknownError, SyntaxError, RecursionError, MemoryError):
         return None  # the last three: Python's compiler has limits
-    if not statements.is_whole and _reaches_far(source, clocks):
+    if not statements.is_whole and _affects_rest(source, clocks):
         return None
     scopes = tuple(sorted(statements.scopes))
     return Translation(namespace["make"], scopes, statements.is_whole, statements.only_reads)
 
 
-def _reaches_far(source: str, clocks: frozenset[str]) -> bool:
+def _affects_rest(source: str, clocks: frozenset[str]) -> bool:
     """Return whether an untranslated block could change the meaning of the rest of the body."""
     assigned = names_without_declaration(source, set())
     return (

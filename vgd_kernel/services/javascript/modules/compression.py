@@ -71,7 +71,7 @@ def compression(name: str, data: bytes, how: Mapping[str, Any]) -> dict[str, Any
     return {"value": output}
 
 
-class _Worker(Protocol):
+class _Stream(Protocol):
     """A streaming compressor or decompressor."""
 
     def take(self, data: bytes, flush: int) -> dict[str, Any]:
@@ -126,7 +126,7 @@ class _BrotliStream:
 
 class Compressions:
     def __init__(self) -> None:
-        self._open: dict[int, _Worker] = {}
+        self._open: dict[int, _Stream] = {}
 
     def take(
         self, number: int, name: str, data: bytes, flush: int | None, how: Mapping[str, Any]

@@ -76,7 +76,7 @@ class ConfinedProcess(FunctionSidecar):
     def end(self, reason: str, kind: Violation) -> None:
         """Kill the process for something that only its node can see."""
         if self._process is not None:
-            self._lose(self._process, self._because(kind, reason))
+            self._lose(self._process, self._record_violation(kind, reason))
 
     async def stop(self) -> None:
         """End the process, and wait until those that were killed are gone too."""
@@ -125,12 +125,14 @@ class ConfinedProcess(FunctionSidecar):
         policy = self._policy
         if super()._excess(process):
             return self._out_of_memory()
-        if _is_fuller(self._scratch, policy.scratch_mib * 2**20):
+        if _exceeds_limits(self._scratch, policy.scratch_mib * 2**20):
             limit = f"{policy.scratch_mib} MiB or {_MAX_FILES:,} files"
-            return self._because("files", f"wrote more than {limit} to its scratch folder")
+            return self._record_violation("files", f"wrote more than {limit} to its scratch folder")
         with suppress(psutil.Error):
             if process.pid and self._spent_s(process.pid) > self._cpu_limit_s:
-                return self._because("cpu", f"used more than {self._cpu_limit_s:g} s of CPU time")
+                return self._record_violation(
+                    "cpu", f"used more than {self._cpu_limit_s:g} s of CPU time"
+                )
         return ""
 
     def _spent_s(self, pid: int) -> float:
@@ -143,15 +145,15 @@ class ConfinedProcess(FunctionSidecar):
             self._cpu_before_s = cpu_s
         return cpu_s - self._cpu_before_s
 
-    def _because(self, kind: Violation, reason: str) -> str:
+    def _record_violation(self, kind: Violation, reason: str) -> str:
         self.overstep = kind
         return reason
 
     def _out_of_memory(self) -> str:
-        return self._because("memory", f"needed more than {self._policy.memory_mib} MiB")
+        return self._record_violation("memory", f"needed more than {self._policy.memory_mib} MiB")
 
     def _too_long(self, limit_s: float) -> str:
-        return self._because("time", f"ran longer than {limit_s:g} s")
+        return self._record_violation("time", f"ran longer than {limit_s:g} s")
 
     def _ended(self, process: NodeProcess) -> str:
         words = process.last_words()
@@ -192,7 +194,7 @@ class ConfinedProcess(FunctionSidecar):
         self._lookups.spawn(resolve())
 
 
-def _is_fuller(folder: str, size_bytes: int) -> bool:
+def _exceeds_limits(folder: str, size_bytes: int) -> bool:
     """Return whether a folder exceeds the size or file count limit."""
     folders, count = [folder], 0
     while folders:

@@ -208,7 +208,7 @@ class FunctionSidecar:
         self._calls = self._calls_at_rest = 0
         self._pauses_from = PROMPT_CALLS
         process.ended.add_done_callback(lambda ended: self._on_end(process, ended.result()))
-        self._weigh(process)
+        self._check_resources(process)
         return process
 
     def _handlers(self) -> Handlers:
@@ -264,13 +264,13 @@ class FunctionSidecar:
                 return f"used more than {self._memory_bytes >> 20} MiB and was stopped"
         return ""
 
-    def _weigh(self, process: NodeProcess) -> None:
+    def _check_resources(self, process: NodeProcess) -> None:
         if process is not self._process:
             return
         if reason := self._excess(process):
             self._lose(process, reason)
         else:
-            asyncio.get_running_loop().call_later(1.0, self._weigh, process)
+            asyncio.get_running_loop().call_later(1.0, self._check_resources, process)
 
     def _on_end(self, process: NodeProcess, ending: Ending) -> None:
         self._lose(process, ending.reason)
