@@ -44,20 +44,20 @@ def moved() -> dict[str, tuple[str, ...]]:
 
 
 def renamed(module: str) -> dict[str, str]:
-    """Return the old names of a current module's classes, functions and constants, with today's."""
+    """Return a map from the old to the current names of a module's renamed definitions."""
     return dict(word.split("=") for word in _rows().get(module, ()) if "=" in word)
 
 
 @cache
 def former_paths(module: str) -> tuple[str, ...]:
-    """Return the old modules whose names a current module has, first those with its file name."""
+    """Return the old modules that moved into a module, first those with the same file name."""
     paths = [old for old, homes in moved().items() if module in homes]
     suffix = "." + module.rpartition(".")[2]
     return tuple(sorted(paths, key=lambda old: not old.endswith(suffix)))
 
 
 def keep_moved_names(module: str) -> None:
-    """Make the names that a module has lost available again, as the table lists them."""
+    """Give a module a ``__getattr__`` that resolves its moved and renamed names."""
 
     def look_up(name: str) -> Any:
         if name == "__all__" and module in moved():

@@ -82,7 +82,7 @@ def engines_of(document: FlowDocument, registry: Registry, *, is_deployed: bool 
 
 
 def deployment_warnings(document: FlowDocument, registry: Registry) -> list[Problem]:
-    """Return the differences from Node-RED that only a deployment of a flow has."""
+    """Return warnings about differences from Node-RED that arise only when a flow is deployed."""
     if not any(entry["type"] == "function" or entry["type"] in HOLDING for entry in document):
         return []
     everywhere = engines_of(document, registry).warnings
@@ -91,7 +91,7 @@ def deployment_warnings(document: FlowDocument, registry: Registry) -> list[Prob
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:
-    """Return a flow with a sandbox node, if the settings confine the flows of a place."""
+    """Add a sandbox node to a flow if the settings require a sandbox where it will run."""
     policy = read_settings(Path.cwd()).sandbox.policy(place)
     return (
         FlowDocument(confined(document.entries(), policy, place)) if policy.confined else document

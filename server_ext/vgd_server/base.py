@@ -94,7 +94,7 @@ class VGDHandler(APIHandler):  # type: ignore[misc]  # jupyter_server has no typ
         return permission if permission and PERMISSIONS[permission].action != "read" else ""
 
     def own_path(self, path: str, root: Path) -> str:
-        """Translate a path in the folder of a follower that forwards this request to ``root``."""
+        """Rebase a path onto ``root`` if a follower server forwarded it from its own root."""
         follower_root = self.request.headers.get(ROOT_HEADER)
         if follower_root and has_token(self.identity_provider, self):
             with contextlib.suppress(ValueError):  # it is relative, or outside that folder

@@ -37,7 +37,7 @@ logger = logging.getLogger(__name__)
 
 
 class FileIntake:
-    """Wraps ``save`` of one server's contents manager. All calls on its loop."""
+    """Wraps a contents manager's ``save`` to extract secrets. Use it only on the server's loop."""
 
     def __init__(self, serverapp: Any, hub_token: str) -> None:
         """Begin to intercept.
@@ -61,7 +61,7 @@ class FileIntake:
         return taken
 
     async def take_out_of_file(self, content: bytes, path: str) -> bytes:
-        """Return the content of any file; a flow's without literal secrets."""
+        """Return a file's content, with literal secrets removed if it is a flow."""
         if not path.lower().endswith(".json"):
             return content
         taken, changed = await asyncio.to_thread(self._take_out_of_file, content, path)
@@ -167,7 +167,7 @@ def _content(model: dict[str, Any], path: str) -> bytes | None:
 
 
 def _with_content(model: dict[str, Any], content: bytes) -> dict[str, Any]:
-    """Return the model to save instead, and let the open document that it came from know."""
+    """Return a contents model with new content, and pass that to its open document too."""
     if isinstance(text := model["content"], RoomText):
         text.rewritten = content.decode()
     return {**model, "format": "text", "content": content.decode()}

@@ -158,7 +158,7 @@ class Forwarder:
         return True
 
     async def read(self, place: ServerPlace, url: URL, person: Person | None = None) -> Any:
-        """Return the JSON that another server has at an address; None when it refuses.
+        """GET JSON from another server; return None if it rejects the request.
 
         Raises:
             PeerError: It does not answer, or cannot.

@@ -45,13 +45,13 @@ logger = logging.getLogger(__name__)
 
 
 def locate(root: Path, path: str) -> Path:
-    """Return the absolute form of a path as a `Move` needs it."""
+    """Return an absolute path for a `Move`, with symlinks resolved in its parent folders only."""
     place = Path(os.path.normpath(root / path))
     return Path(os.path.realpath(place.parent), place.name)
 
 
 class MoveFollower:
-    """Handles the rename and delete events of one server. All calls on its loop."""
+    """Handles one server's rename and delete events. Use it only on the server's loop."""
 
     def __init__(self, serverapp: Any, hub_token: str) -> None:
         """Subscribe to the events of a server's contents manager, if its files are on a disk.
@@ -98,7 +98,7 @@ class MoveFollower:
         return Path(os.path.realpath(self._manager.root_dir))
 
     def _one_at_a_time(self, update: Change) -> Change:
-        """JupyterLab moves a selection all at once; flow files are updated after each move."""
+        """Serialize JupyterLab's concurrent renames, and update the flow files after each."""
 
         @wraps(update)
         async def updating(*arguments: Any, **named: Any) -> Any:

@@ -18,7 +18,7 @@ PORT = 1881
 
 
 def ensure_authority() -> None:
-    """Do what ``vgd ca init`` does on the first start, or finish an interrupted attempt."""
+    """Create the certificate authority and the server's certificate if either is missing."""
     from vgd_kernel.services.security.authority import Authority
     from vgd_kernel.services.security.identity import FILES, KEY
 

@@ -83,7 +83,7 @@ class Mask:
             self._secrets |= {secret}
 
     def known(self, text: str, *, fragments: bool = True) -> str:
-        """Return a text without the secrets that were learned, and without fragments of them.
+        """Redact the known secrets, and fragments of them, from a text.
 
         A fragment stays if it is a host or a word or two, because other text has those by chance.
         """
@@ -97,7 +97,7 @@ class Mask:
         return replaced(text, (span for span in spans if not _is_common(span.value)))
 
     def content(self, content: bytes, place: str = "") -> bytes:
-        """Return a response or a file, masked. ``place`` is that of the ``value`` of a query.
+        """Mask a response or a file. ``place`` is the path of a query's ``value``.
 
         Raises:
             HiddenFileError: It is binary, and contains a secret.
@@ -193,7 +193,7 @@ async def mask_of(handler: Any) -> Mask:
 
 
 def _asked_place(query: str | bytes) -> tuple[Any, str]:
-    """Return the ID of a query and the path that it asks for, which its answer does not repeat."""
+    """Return a query's ID and the path that it requests, which the response does not include."""
     with contextlib.suppress(ValueError, TypeError, AttributeError):
         frame = json.loads(query)
         return str(frame.get("id")), ".".join(map(str, frame.get("args", frame).get("path", ())))

@@ -64,7 +64,7 @@ class Progress:
 
 
 def _bar(**options: Any) -> Any:
-    """Return tqdm's bar for where this process shows its output; False where there is none."""
+    """Return a tqdm bar for the notebook or terminal; False if none can be shown."""
     shell = sys.modules["IPython"].get_ipython() if "IPython" in sys.modules else None
     if shell is None and not (sys.stderr and sys.stderr.isatty()):
         return False

@@ -166,7 +166,7 @@ class Printer:
         say(f"vgd: error: {redact(text)}", error=True)
 
     def conclude(self, run: Run, *, is_final: bool) -> None:
-        """Take a run's verdict, and print the failures that were not printed as they happened."""
+        """Record whether a run failed, and print the failures that are not printed yet."""
         failures = run.verdict(is_final=is_final).failures
         self.failed = self.failed or bool(failures)
         for failure in failures:

@@ -1,4 +1,4 @@
-"""Enters a run's folder around its work, and reports missing input files."""
+"""Makes a flow's folder the working directory of its nodes, and checks their input files."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ _SHARED_POOL = re.compile(r"\bduckdb\.(?!connect\b)\w+(?=\()")
 
 
 class FolderUse:
-    """Enters a run's folder around its work, once it has a node that may open files by itself."""
+    """Runs nodes in the flow's folder, as soon as one of them may open files directly."""
 
     def __init__(self, folder: RunFolder | None, warn: Callable[[str], None]) -> None:
         """``warn`` logs a warning, and is called on the run's loop."""

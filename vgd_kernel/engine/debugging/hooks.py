@@ -40,7 +40,7 @@ class Hooks:
         return bool(self._added)
 
     def read_payloads(self) -> bool:
-        """Return whether there is a hook without a true attribute ``takes_deferred``."""
+        """Return whether any hook needs computed payloads, that is, lacks ``takes_deferred``."""
         hooks = (added.call for each in self._added.values() for added in each)
         return not all(getattr(hook, "takes_deferred", False) for hook in hooks)
 

@@ -223,7 +223,7 @@ class Recording(Sequence[Delivery]):
 
 
 def _own(msg: Message) -> Message:
-    """Return a message as a test case holds it: JSON, without its id."""
+    """Return a JSON copy of a message without its ID, for a test case."""
     copy = clone(msg)
     copy.pop("_msgid", None)
     data: Message = to_jsonable(copy, numbers="marked")

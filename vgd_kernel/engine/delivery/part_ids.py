@@ -92,7 +92,7 @@ class PartIds:
         return emit_parts
 
     def numbering(self, msgs: Iterable[Message]) -> Iterable[Message]:
-        """Return the parts of the present input, which are made and numbered later."""
+        """Wrap a lazy sequence of output messages, so that each gets its ID when it is created."""
         if not self._custody.has_stable_ids:
             return msgs
         own: dict[str, Counts] = {}

@@ -123,7 +123,7 @@ class RunningNode:
             port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
-        """Return where the wires of a port end; the dead ends come last."""
+        """Return the inboxes that a port is wired to, with the dead ends last."""
         inboxes = [nodes[id].inbox_for(self.id) for id in plan.wires[port]]
         if plan.dead_ends and self.refuse is not None:
             inboxes += [DeadEnd(partial(self.refuse, id)) for id in plan.dead_ends[port]]
@@ -177,7 +177,7 @@ class SenderInbox(Inbox):
 
     @property
     def cell(self) -> CellType:  # type: ignore[override]  # it is only read
-        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        """A new, unshared cell, so that no port can bypass `deliver`."""
         return CellType()
 
     @property
@@ -201,7 +201,7 @@ class DeadEnd(Inbox):
 
     @property
     def cell(self) -> CellType:  # type: ignore[override]  # it is only read
-        """A cell that no port shares, so that none takes the short cut past `deliver`."""
+        """A new, unshared cell, so that no port can bypass `deliver`."""
         return CellType()
 
     @property

@@ -1,4 +1,7 @@
-"""Connects a run to the Node.js process that runs its community nodes."""
+"""Connects a run to the Node.js process (the *host*) that runs its community nodes.
+
+Decides which nodes run there, and passes messages, counts, logs and errors between the two.
+"""
 
 import asyncio
 import math
@@ -231,7 +234,7 @@ class Hosts:
     # wires
 
     def watching(self) -> WatchState:
-        """Return what the host must report now."""
+        """Return the events that Node.js must currently report to Python."""
         world, reports = self._world, self._world.reports
         is_stepping = self._is_hooked() or world.queue.paused
         hosted = [node for id, node in world.nodes.items() if id in self.islands.hosted]
@@ -388,11 +391,11 @@ class Hosts:
         return self._world.plan.environment.scope({"z": container, "g": group}).get(name)
 
     def report_loading(self, id: str, text: str) -> None:
-        """Report that a guest is not started in its host yet."""
+        """Report that Node.js has not started a hosted node yet."""
         self._world.commons.readiness.loading(id, text)
 
     def report_loaded(self, id: str, failure: str = "") -> None:
-        """Report that the host has started a guest, or why the guest does not run."""
+        """Report that Node.js has started a hosted node, or why it could not."""
         if (node := self._world.nodes.get(id)) is not None:
             self._world.commons.readiness.loaded(node, failure)
 

@@ -472,7 +472,7 @@ class OpenQuestions:
         await self._ctx.persist(_KEY + id)
 
     def count_in_graph(self, count: int) -> None:
-        """Set the number of this node's questions that its graph holds."""
+        """Set how many of this node's open questions are stored by the graph that it is in."""
         if count != self._in_graph:
             self._in_graph = count
             self._changed()

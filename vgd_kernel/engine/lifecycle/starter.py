@@ -280,7 +280,7 @@ class Starter:
         return self._wrapped(node, receive)
 
     def _python_target(self, node: RunningNode) -> Target:
-        """Start Python's version of a hosted core node, beside the host's."""
+        """Start the Python implementation of a core node that also runs in Node.js."""
         assert node.plan.config is not None
         self._number_parts(node)
         receive = node.plan.config.start(NodeContext(self._world, node)) or ignore

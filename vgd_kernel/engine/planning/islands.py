@@ -230,7 +230,7 @@ def _reach(
 
 
 def _needs_originals(node: NodePlan) -> bool:
-    """Return whether a core node with state does more with objects than pass or collect them."""
+    """Return whether a stateful core node needs the original objects instead of copies."""
     kind, entry = node.builtin_type, node.entry
     if kind == "join" and entry.get("mode", "auto") != "auto":
         only_passes = entry.get("mode") == "custom" and entry.get("build") != "merged"
@@ -353,7 +353,7 @@ def _spread(plan: Plan, nodes: Mapping[str, NodePlan], reasons: dict[str, str]) 
 
 
 def _shared(plan: Plan, node: NodePlan, *, has_callers: bool) -> Iterator[tuple[str, str]]:
-    """Yield the id and the description of what a node may share with other tabs."""
+    """Yield the ID and description of each resource that a node may share with other tabs."""
     if node.type == "link in":
         yield node.id, "a link"
     if has_callers and (node.type == "link in" or calls_by_name(node.entry)):
@@ -370,7 +370,7 @@ def _shared(plan: Plan, node: NodePlan, *, has_callers: bool) -> Iterator[tuple[
 
 
 def _behind_python(plan: Plan, moved: set[str], guests: Mapping[str, NodePlan]) -> set[str]:
-    """Return the nodes that only Python nodes feed: left there, they see exact Python values."""
+    """Return the nodes fed only by Python nodes; they stay in Python to see exact values."""
     senders = _senders(plan)
     others = plan.nodes.keys() - moved - guests.keys()
     pass_objects_on = LISTENERS | HOLDING | FILE_TYPES | _SUPERVISED | {"inject", "switch"}

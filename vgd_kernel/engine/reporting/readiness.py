@@ -103,7 +103,7 @@ class Readiness:
             self.when_loaded(self._on_loaded)
 
     def when_loaded(self, call: Callable[[], None]) -> None:
-        """Call a function once no host has a node left to start; it replaces an earlier one."""
+        """Call back once Node.js has started all its nodes; replaces any earlier callback."""
         is_loading = any(note.kind == "starting" for note in self._hosted.values())
         self._on_loaded = call if is_loading else None
         if not is_loading:

@@ -221,7 +221,7 @@ def _without_wired(scope: Any, listener: RunningNode) -> Any:
 
 
 def _with_payload(msg: Message) -> Message:
-    """Compute a deferred payload here, which blocks, if its node has failed without doing so."""
+    """Compute a deferred payload that a failed node left uncomputed. Blocks."""
     try:
         return computed(msg)
     except FlowError:

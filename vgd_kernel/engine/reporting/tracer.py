@@ -76,7 +76,7 @@ class Tracer:
     # on and off
 
     def configure(self) -> None:
-        """Switch on or off, as the present nodes and requests say."""
+        """Turn tracing on or off, according to the sampling rate, trace nodes and requests."""
         classes = {type(node.plan.config) for node in self._nodes.values()}
         has_sampler = any(getattr(cls, "starts_traces", False) for cls in classes)
         is_on = self._share > 0 or self._awake is not None or has_sampler
@@ -117,7 +117,7 @@ class Tracer:
         return [span for span in self._spans if span.context.trace_id == trace_id]
 
     def first_at(self, node: str, time_s: float) -> Span | None:
-        """Return the span of a node that lasted until a time, or else its first later one."""
+        """Return a node's first span that ends at or after a time."""
         for span in self._spans:
             if span.node == node and span.start_s + (span.duration_s or 0) >= time_s:
                 return span
@@ -192,7 +192,7 @@ class Tracer:
             span.error = text
 
     def count(self, node: RunningNode, amounts: Mapping[str, float]) -> None:
-        """Note what a node has counted."""
+        """Add a node's custom counts to its current span."""
         if (span := self._span_of(node, None)) is not None:
             span.counts |= {name: span.counts.get(name, 0) + n for name, n in amounts.items() if n}
 

@@ -194,7 +194,7 @@ class Scheduler:
             self._queue[:0] = pairs
 
     def edit(self, change: Callable[[list[Any], int], None]) -> None:
-        """Let a handler change the queue, from the position of what is handled next."""
+        """Call ``change`` with the queue and the index of its next entry, from a handler."""
         change(self._queue, self._next())
 
     def extract(self, kind: type) -> list[tuple[Target, Any]]:
@@ -254,7 +254,7 @@ class Scheduler:
         self.queue(stream.pairs(self._bounds.chunk))
 
     def go_on(self, stream: MessageStream) -> None:
-        """Queue the next messages of a stream behind what is handled now."""
+        """Insert a stream's next batch right after the entry that is being handled."""
         position = self._next()
         self._queue[position:position] = stream.pairs(self._bounds.chunk)
 
@@ -340,7 +340,7 @@ class Scheduler:
             self._call_soon(self._drain)
 
     def _drain_slice(self, *, once: bool = False) -> None:
-        """Handle what is queued, for one slice, or one item."""
+        """Process the queue for one time slice, or only one item with ``once``."""
         self._awake = False
         if self.paused and not once:
             return

@@ -37,7 +37,7 @@ def _estimate(value: Any, left: list[int]) -> float:
 
 
 def _blocks(frame: Any) -> Any:
-    """Return pandas' own storage: its public count takes a millisecond, and visits every object."""
+    """Return a DataFrame's internal blocks; ``memory_usage`` takes 1 ms and visits all objects."""
     return getattr(getattr(frame, "_mgr", None), "blocks", ())
 
 

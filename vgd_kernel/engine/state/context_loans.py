@@ -117,7 +117,7 @@ class Loans:
             )
 
     def _share(self, *records: Any) -> None:
-        """Store the values that have objects in common as one, which preserves that."""
+        """Store values that share objects together, so that they still do after a restore."""
         known = {key for *_, key, _ in self._contexts.states.get(RUN, {}).get("sharing", ())}
         self._contexts.states[RUN] = {"sharing": list(records)} if records else {}
         keys = {key for _, name, _, key, _ in records if self._contexts.stores[name].backend}
@@ -138,7 +138,7 @@ class Loans:
         return list(self._contexts.stores[name].record(scope))
 
     def _take(self, name: str, scope: ScopeId, key: str) -> list[Any] | None:
-        """Return the value in a list; an empty one if it is unchanged, None for "ask again"."""
+        """Give Node.js a value: ``[value]``, ``[]`` if unchanged, or None if it must retry."""
         if self._awaited == (name, scope, key):
             return None
         value = _value(self._contexts.stores[name], scope, key)

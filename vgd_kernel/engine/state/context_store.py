@@ -231,7 +231,7 @@ class NamedStore:
             self._refresh(scope)
 
     def claim(self, scope: ScopeId, key: Any) -> None:
-        """Take a key from other writers, in order to replace its value."""
+        """Recall a key from the borrower before its value is replaced."""
         if self.borrower is not None:
             self.borrower.fetch(self, scope, key, to_change=True)
 
@@ -357,7 +357,7 @@ _METHODS = frozenset({"get", "set", "keys"})
 
 
 def _outside(path: str, store: str) -> tuple[str, str]:
-    """Return path and store of a key that may begin with ``#:(store)::``; a given store wins."""
+    """Split a key into its path and its ``#:(store)::`` prefix; an explicit ``store`` wins."""
     named, path = split_store(path)
     if not path:
         raise _bad_key(path)

@@ -484,7 +484,7 @@ class Custody:
             self._queue.resume()
 
     async def _step_through(self, save: Callable[[], Awaitable[bool]]) -> None:
-        """Handle the queued messages and their results singly, each as the only suspect."""
+        """Handle queued messages one at a time, so that a crash identifies its cause."""
         is_handled = asyncio.Event()
         self._after_handled(is_handled.set)
         while (head := self._queue.oldest()) and not is_handled.is_set():

@@ -5,8 +5,8 @@
     mcp://tools.example.com/mcp#search   a tool; also #resource:URI and #prompt:NAME
     a2a://agents.example.com/travel      an agent, by its base URL or that of its card
 
-``mcp`` and ``a2a`` go over HTTPS, and over HTTP to this machine; ``mcp+http://`` and
-``a2a+https://`` say which. Any other scheme names a protocol that a package brings.
+``mcp`` and ``a2a`` use HTTPS, or HTTP for localhost; ``mcp+http://`` and ``a2a+https://`` choose
+explicitly. Any other scheme names a protocol that a package provides.
 """
 
 from __future__ import annotations
@@ -42,12 +42,12 @@ class AddressError(FlowError):
 
 @dataclass(frozen=True, slots=True)
 class Address:
-    """A target.
+    """The parsed address of an outgoing call.
 
     Attributes:
-        protocol: ``http``, ``mqtt``, ``mcp``, ``a2a``, or the name of a further one.
-        url: Where it is reached, without the fragment.
-        operation: What is called there: the fragment.
+        protocol: ``http``, ``mqtt``, ``mcp``, ``a2a``, or a protocol from a package.
+        url: The URL without its fragment.
+        operation: The fragment, which names the operation to call.
     """
 
     protocol: str

@@ -1,8 +1,8 @@
 """Protocol-independent types for outgoing calls: targets, calls, replies and errors.
 
-A protocol is a `Connection`. Everything around it stands once, in the router
-(`agents.router`): credentials, time-out, retries, circuit breaker, trace, dead letters.
-A package adds a protocol by an entry point that names a `Connect`::
+Each protocol implements `Connection`. The router (`agents.router`) adds what all protocols share:
+credentials, timeouts, retries, a circuit breaker, tracing and dead letters.
+A package adds a protocol with an entry point that names a `Connect`::
 
     [project.entry-points."vgd.protocols"]
     amqp = "my_package:AmqpConnection"        # serves amqp://…

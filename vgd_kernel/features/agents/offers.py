@@ -88,7 +88,7 @@ class Material:
     media_type: str = ""
 
     def send(self, arguments: dict[str, Any], properties: Mapping[str, Any]) -> None:
-        """Ask for it; see `Entrance`."""
+        """Send a request for the content into the flow; see `Entrance`."""
         self.output({**properties, "payload": dict(arguments), "topic": self.name})
 
 
@@ -103,7 +103,7 @@ class Offers(Protocol):
 
 
 def address_of(name: str) -> str:
-    """Return the part of a URL that stands for an offer; empty when its name has no letters.
+    """Return the URL slug for an offer's name; empty if it has no letters or digits.
 
     >>> address_of("Order desk (Zürich)")
     'order-desk-zurich'

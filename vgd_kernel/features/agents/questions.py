@@ -13,7 +13,7 @@ from vgd_kernel.services.inspection import Inspection, ReadOnly
 
 
 def attach(inspection: Inspection) -> None:
-    """Add the questions that gather what `routing.router.NodeCaller` offers."""
+    """Register the queries, which collect results from each `routing.router.NodeCaller`."""
     run = inspection.running
 
     async def gather(name: str, **args: Any) -> list[Any]:

@@ -6,7 +6,7 @@ A config node opens a `Link` to its target; the nodes that use it call through t
     caller = router.caller(ctx, send_again)
     reply = await caller.call(link, Call(address, payload), msg)
 
-The nouns are those of `vgd_kernel.features.agents.calls`.
+`Target`, `Call` and `Reply` are defined in `vgd_kernel.features.agents.calls`.
 """
 
 from collections.abc import Awaitable, Callable
@@ -25,10 +25,10 @@ class Link(Protocol):
 
     @property
     def target(self) -> Target:
-        """Where it leads."""
+        """The destination and settings of the connection."""
 
     async def call(self, call: Call, trace: TraceContext | None = None) -> Reply:
-        """Call by the target's policy; the property ``call`` of the reply lists the attempts.
+        """Call with the target's retry policy; the reply's ``call`` lists the attempts.
 
         Raises:
             CallFailedError: No attempt gave a result; its ``cause`` lists them.
@@ -48,14 +48,14 @@ class Caller(Protocol):
     """The calls of one node: its recent ones, its dead letters, and its status."""
 
     async def call(self, link: Link, call: Call, msg: Message) -> Reply:
-        """Call in the trace of a message, and list the call among the recent ones.
+        """Make a call in a message's trace, and add it to the node's recent calls.
 
         Raises:
             CallFailedError: See `Link.call`.
         """
 
     async def keep(self, msg: Message, error: CallFailedError) -> None:
-        """Keep a message as a dead letter; the error's ``cause`` gets the id as ``letter``."""
+        """Store a message as a dead letter, and put its ID in ``error.cause["letter"]``."""
 
     def lasting(self, msg: Message) -> Message:
         """Return a copy of a message's serializable properties, with its trace context."""
@@ -79,8 +79,8 @@ class Router(Protocol):
     def caller(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None = None
     ) -> Caller:
-        """Return what a node calls through; once, in ``start``.
+        """Create a node's `Caller`. Call this once, in the node's ``start``.
 
         Args:
-            send_again: Handles the message of a dead letter anew; None: the node keeps none.
+            send_again: Reprocesses a dead letter's message; None disables the dead-letter queue.
         """

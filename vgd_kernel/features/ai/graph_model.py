@@ -40,7 +40,7 @@ class GraphSettings:
 
 
 def reserved_keys(configurable: Mapping[str, Any]) -> str:
-    """Return the keys, as text, by which a ``configurable`` would reach into other threads."""
+    """List the keys of a ``configurable`` that could access other threads, comma-separated."""
     own = ("thread_id", "checkpoint_id", "checkpoint_ns", "checkpoint_map")
     return ", ".join(key for key in map(str, configurable) if key in own or key.startswith("__"))
 

@@ -11,7 +11,7 @@ from vgd_kernel.services.inspection import Inspection, Questions, ReadOnly
 
 
 def attach(inspection: Inspection) -> None:
-    """Add ``graph.threads``, and what ``langgraph`` nodes answer about one thread."""
+    """Register ``graph.threads`` and the queries about a single thread."""
     run = inspection.running
 
     def graphs(node: str) -> list[str]:

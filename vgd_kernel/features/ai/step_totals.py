@@ -18,7 +18,7 @@ _EARLIER = "_earlierSteps"
 
 
 def at_start(msg: Message) -> Message:
-    """Return a graph's first message, in which the usage that it came with is one answer."""
+    """Return a graph's first message, with its existing usage recorded as the first entry."""
     msg = {key: msg[key] for key in msg if key != USAGES}
     with suppress(KeyError, TypeError):  # there is none, or the flow uses the name otherwise
         msg[USAGES] = {"input": Usage(**msg["usage"]).to_json()}
@@ -31,7 +31,7 @@ def for_model(msg: Message, *, keeps_truncated: bool) -> Message:
 
 
 def add_earlier_steps(msg: Message, *, has_usage: bool = True) -> Message:
-    """Extend an answer's own ``usage`` and ``truncated`` in place, if a graph's step gave it."""
+    """Add earlier steps' ``usage`` and ``truncated`` to a graph step's answer, in place."""
     if earlier := msg.pop(_EARLIER, None):
         if earlier["truncated"]:
             msg["truncated"] = True

@@ -61,7 +61,7 @@ class Editor:
         return self._flow
 
     def _refuse_exposure(self, old: Entry, new: Mapping[str, Any]) -> None:
-        """Keep a node in its sandbox, and its secrets with their server."""
+        """Reject an edit that changes a node's sandbox, or sends its secrets to another server."""
         if old.get("sandbox") and new.get("sandbox") != old["sandbox"]:
             raise FlowError(f'Only the user can take "{old["id"]}" out of its sandbox.')
         moved = [key for key in _ADDRESS_FIELDS if _server(old.get(key)) != _server(new.get(key))]

@@ -72,7 +72,7 @@ class PageHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):  
             answer.set_result(frame)
 
     async def ask(self, canvas: str, edit: dict[str, Any] | None) -> Any:
-        """Have a canvas propose an edit, or without one return its flow."""
+        """Ask a canvas to propose an edit, or to return its flow if ``edit`` is None."""
         id = uuid4().hex
         answer = self._waiting[id] = asyncio.get_running_loop().create_future()
         try:

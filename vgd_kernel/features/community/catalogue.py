@@ -99,7 +99,7 @@ class Catalogue:
         )
 
     def needed(self, names: Iterable[str]) -> dict[str, Package]:
-        """Return the packages to load for these: also plugins and subflow dependencies."""
+        """Return the named packages, those that their subflows need, and all plugins."""
         installed, required = self.packages(), list(names)
         for name in required:
             inner = (self._classes.get(kind) for kind in self._inner_types.get(name, ()))

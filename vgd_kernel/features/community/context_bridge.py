@@ -72,7 +72,7 @@ class ContextBridge:
         )
 
     def changes(self, holder: str, msgs: list[Message]) -> list[list[tuple[str, Any]]]:
-        """Return the properties of each message that have originals in Node.js, as they are now."""
+        """Fetch the current values of the message properties whose originals are in Node.js."""
         return self._result if self._ask("refresh", holder, msgs) else []
 
     def _ask(self, name: str, *arguments: Any) -> bool:

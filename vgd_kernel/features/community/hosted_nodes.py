@@ -178,7 +178,7 @@ class HostedNodes:
         return {id: hosted for id, hosted in self.by_id.items() if not hosted.is_banned}
 
     def of(self, node: str = "", package: str = "") -> list[HostedNode]:
-        """Return a node, or without one the nodes of a package."""
+        """Return the node with an ID, or else all nodes of a package."""
         if node in self.by_id:
             return [self.by_id[node]]
         return [hosted for hosted in self.by_id.values() if hosted.package == package]

@@ -1,4 +1,4 @@
-"""Reads the literal values in JavaScript without running it. Pure."""
+"""Parses the literal values in JavaScript source without running it. No I/O."""
 
 from __future__ import annotations
 

@@ -125,7 +125,7 @@ class Renewals:
         return any(map(_is_token, self._deployed[id].values()))
 
     def _key(self, id: str) -> str:
-        """Return what identifies a login. Without credentials, that is the flow's folder."""
+        """Return a login's key: the node ID and its deployed credentials, or else its folder."""
         origin = self._deployed[id] or str(self._view.folder().path.absolute())
         return json.dumps([id, origin], sort_keys=True)
 

@@ -74,7 +74,7 @@ class Reports:
             self._routing = "", ""
 
     def forward(self, listener: PlatformContext, kind: str, msg: Message) -> None:
-        """Send on what a hosted catch, status or complete node hears from a Python node."""
+        """Emit a Python node's report from a catch, status or complete node in Node.js."""
         source = msg[kind].get("source", {}) if isinstance(msg.get(kind), dict) else {}
         if self._routing != (kind, source.get("id")):
             listener.send(msg)

@@ -81,7 +81,7 @@ class RuntimeDirectory:
         )
 
     def mark(self) -> str:
-        """Return the name of the code that the last process called last; see `CrashAnalyzer`."""
+        """Return the name of the last code that the previous process ran; see `CrashAnalyzer`."""
         with suppress(OSError):
             return self._mark.read_text("utf-8", errors="replace")
         return ""

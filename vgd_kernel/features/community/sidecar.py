@@ -394,7 +394,7 @@ class NodeRedSidecar:
             self._reports.deliver(sender, id, msg)
 
     def _is_repeated(self, number: int) -> bool:
-        """Return whether the node of a delivery has stopped, so that its successor gets it."""
+        """Return whether a message will be redelivered, because its node has stopped."""
         delivery = self._deliveries.get(number)
         has_stopped = delivery is None or delivery.acknowledged.cancelled()
         return bool(number and has_stopped and self._watching and self._watching.is_durable)

@@ -89,7 +89,7 @@ class UserSettings:
 
     @property
     def needs_node_red(self) -> bool:
-        """`reason` may return something."""
+        """Whether these settings may force a core node to run in Node-RED; see `reason`."""
         return bool(self.live_globals or self.by_type or self.has_unlisted_globals)
 
     def reason(self, entry: Mapping[str, Any]) -> str:

@@ -96,7 +96,7 @@ class Relay:
     async def forward(
         self, scope: Any, receive: Receive, send: Send, proceed: AsgiApp | None, /, **facts: Any
     ) -> None:
-        """Let Express serve a request, or else ``proceed``; its script gets ``facts``."""
+        """Proxy a request and ``facts`` to Express; call ``proceed`` if no route handles it."""
         try:
             reader, writer = streams = await self._connect()
         except OSError:

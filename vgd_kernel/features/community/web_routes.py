@@ -37,7 +37,7 @@ class _Starting:
 
 
 class WebRoutes:
-    """Outlives the restarts of Node.js, so that its routes answer 503 meanwhile."""
+    """The routes served by Node.js. They stay registered and return 503 while it restarts."""
 
     def __init__(self, web: Relay, admin: Relay) -> None:
         """``web`` and ``admin`` relay to ``RED.httpNode`` and ``RED.httpAdmin``."""

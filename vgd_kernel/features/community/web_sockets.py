@@ -30,7 +30,7 @@ class Handover:
         self._ends: Sequence[socket.socket] = ()
 
     def attach(self, launch: Launch) -> Launch:
-        """Return the launch of a process with a new channel."""
+        """Open a new IPC channel, and return launch options that pass it to Node.js."""
         if not CAN_PASS_SOCKETS:
             return launch
         self.close()

@@ -77,7 +77,7 @@ class BundleManager:
     async def supply(
         self, link: Link, digest: str, part: Entries, note: Callable[[str], None]
     ) -> None:
-        """Have a worker build what a part needs of a bundle; ``note`` gets the progress."""
+        """Have a worker build a partition's Python environment; ``note`` gets the progress."""
         if not link.card.can(ENVIRONMENTS):
             raise PackageError(
                 f"Version {link.card.version} does not support it. Upgrade the worker."

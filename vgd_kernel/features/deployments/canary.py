@@ -110,7 +110,7 @@ def side_by_side(stable: Cut, newest: Cut, sources: Collection[str], revision: i
 
 
 def _ports(old: Entry, new: Entry) -> Iterator[tuple[list[str], list[str]]]:
-    """Yield where each port of a source leads in the two revisions."""
+    """Yield the old and new wire targets of each output port of a source."""
     both = [list(entry.get("wires") or ()) for entry in (old, new)]
     for port in range(max(map(len, both))):
         stays, leaves = (texts_of(wires[port]) if port < len(wires) else [] for wires in both)

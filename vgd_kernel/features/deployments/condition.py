@@ -1,4 +1,4 @@
-"""Computes a deployment's condition, the health status that every interface shows. Pure.
+"""Computes a deployment's condition, the health status that every interface shows. No I/O.
 
 ``state`` says whether workers run the flow; the condition also says whether it works. The two
 differ only for a running flow, which is ``degraded`` while a node is skipped or a source is

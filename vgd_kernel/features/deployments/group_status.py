@@ -1,4 +1,4 @@
-"""Summarizes the instances of a deployment that runs on each device of a group. Pure."""
+"""Summarizes the instances of a deployment that runs on each device of a group. No I/O."""
 
 from __future__ import annotations
 

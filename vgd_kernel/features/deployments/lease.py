@@ -34,7 +34,7 @@ LEASE_CHECK_S = 0.25
 
 
 class Lease:
-    """Pure except for its clock, which also counts suspended time where the system supports it."""
+    """The lease's state. It does no I/O; its clock counts suspended time where supported."""
 
     def __init__(self) -> None:
         self.duration_s = LEASE_S

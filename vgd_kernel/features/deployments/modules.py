@@ -95,7 +95,7 @@ def _with_builtin_sandbox(entry: Entry) -> Entry:
 
 
 def _without_prefix(entry: Entry) -> Entry:
-    """Name a built-in type for an older worker, where it wins unless it gives way to a package."""
+    """Drop a built-in type's prefix for an older worker, unless a package could override it."""
     name = entry["type"]
     cls = installed().get(name) if name.startswith(BUILTIN_PREFIX) else None
     return entry if cls is None or cls.spec.gives_way else {**entry, "type": cls.spec.type}

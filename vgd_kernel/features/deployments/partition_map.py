@@ -251,7 +251,7 @@ class _Names:
 
 
 def with_ends_marked(entries: Iterable[Entry]) -> list[Any]:
-    """Return the entries so that `is_node` holds for all that a wire leads to.
+    """Add empty ``wires`` to wire targets that `is_node` would not recognize otherwise.
 
     The last node of a flow that was written by hand often has neither wires nor a position.
     """

@@ -241,7 +241,7 @@ class _Wires:
         return entry if led == ports else {**entry, "wires": led}
 
     def _lead(self, entry: Entry, port: int, targets: list[str], name: str) -> list[str]:
-        """Return what a port is wired to in a partition."""
+        """Return a port's targets in a partition, with crossings in place of remote targets."""
         ends: dict[str, None] = {}
         away: dict[str, Crossing] = {}
         for target in targets:

@@ -1,4 +1,4 @@
-"""The planner, which assigns replicas to workers. Pure and deterministic.
+"""The planner, which assigns replicas to workers. It is deterministic and does no I/O.
 
 The rules, in order of precedence:
 
@@ -264,7 +264,7 @@ class _Capacity:
         return any(not _missing(bundle, worker) for worker in self._own)
 
     def former_places(self, bundle: _Bundle) -> list[str]:
-        """Return the other machines that have the files of a central bundle."""
+        """Return the remote workers on which a central bundle last ran, which have its files."""
         if not bundle.last_machines or not self._is_central(bundle):
             return []
         workers = (

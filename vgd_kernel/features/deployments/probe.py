@@ -58,7 +58,7 @@ class Probe:
         self._lease: asyncio.TimerHandle | None = None
 
     def read(self, ends: Collection[str], crossed: Collection[str]) -> dict[str, int]:
-        """Keep timing; return the samples since the last call.
+        """Start or continue measuring; return the samples since the last call.
 
         Args:
             ends: IDs of the nodes to time arrivals at; those that do not run here are ignored.
@@ -87,7 +87,7 @@ class Probe:
     def _needed_taps(
         self, ends: Collection[str], crossed: Collection[str]
     ) -> dict[tuple[int, str], Callable[[Message], None]]:
-        """Return the taps by their order at a node, and its ID."""
+        """Return the taps to install, keyed by (order at the node, node ID)."""
         plans = {id: plan for id in self.run.counters() if (plan := self.run.plan_of(id))}
         targets = {id: [to for port in plan.wires for to in port] for id, plan in plans.items()}
         wired = {to for each in targets.values() for to in each}

@@ -34,7 +34,7 @@ class TaskView:
 
     @property
     def state(self) -> str:
-        """As the specification 0.3 wrote it: ``working``, ``input-required``, ``completed``, …."""
+        """The state's name in A2A 0.3, such as ``working`` or ``input-required``."""
         if self.message is not None:
             return "completed"
         state = self.task.status.state
@@ -140,7 +140,7 @@ class TaskView:
         return values + [each for each in remarks if each not in values] + self.notes()
 
     def notes(self) -> list[str]:
-        """Return an offer's remarks on the `parts`."""
+        """Return the notes that an *offer* node put in the metadata of the `parts`."""
         holders: list[Artifact | Message] = [*self.task.artifacts, self.message or Message()]
         metadata = (part.metadata for each in holders for part in each.parts)
         return [str(each[NOTE]) for each in metadata if NOTE in each]
@@ -175,7 +175,7 @@ def _plain(values: list[Any]) -> list[Any]:
 
 
 def _values(parts: Iterable[Part]) -> list[Any]:
-    """Return runs of text joined, data as it is, and files as `File`."""
+    """Convert A2A parts to values: adjacent texts are joined, and files become `File`."""
     values: list[Any] = []
     texts: list[str] = []
     for part in (*parts, None):

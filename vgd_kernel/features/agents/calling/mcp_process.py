@@ -145,7 +145,7 @@ class ServerProcess:
             )
 
     def _error_for(self, line: bytearray, error: ErrorData | None = None) -> JSONRPCError | None:
-        """Return an error for the request that a line answers; its id is at one of the ends."""
+        """Build an error response for an unusable line, if its start or end has a request ID."""
         id = _FIRST_ID.match(line[:_EDGE_BYTES]) or _LAST_ID.search(line[-_EDGE_BYTES:])
         if id is None or b'"jsonrpc"' not in line:
             return None

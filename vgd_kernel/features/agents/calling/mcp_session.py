@@ -85,7 +85,7 @@ class McpSession:
 
     @property
     def is_stateful(self) -> bool:
-        """Whether it is connected in a version in which servers remember sessions."""
+        """Whether it is connected with an MCP version that has server-side sessions."""
         return self._client is not None and self._client.protocol_version < "2026"
 
     async def client(self) -> Client:
@@ -222,7 +222,7 @@ class McpSession:
 async def _fill_in(
     ask: Callable[..., Awaitable[Any]], text: str, schema: dict[str, Any]
 ) -> dict[str, Any] | None:
-    """Ask for each field that is required and has no default, else for consent; None: declined."""
+    """Ask the user for the missing required fields, or else for consent; None if declined."""
     fields: dict[str, Any] = schema.get("properties", {})
     content = {name: field["default"] for name, field in fields.items() if "default" in field}
     missing = [name for name in schema.get("required", ()) if name not in content]

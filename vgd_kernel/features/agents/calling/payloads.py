@@ -50,7 +50,7 @@ def _simpler(value: Any) -> Any:
 
 
 def _rows(table: Any) -> Any:
-    """Return the rows of a pandas table, also with the values that ``to_json`` would spoil."""
+    """Return a DataFrame's rows as JSON data, preserving values that ``to_json`` would corrupt."""
     table = table.copy(deep=False)
     for position, (_, column) in enumerate(table.items()):
         if str(getattr(column.dtype, "tz", "UTC")) != "UTC":

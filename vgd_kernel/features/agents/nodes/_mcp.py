@@ -53,7 +53,7 @@ def call_of(link: Link, operation: str, payload: Any = None) -> Call:
 
 
 async def list_for_form(server: str, what: str, service: FindService) -> list[dict[str, Any]]:
-    """Return the ``tools``, ``resources`` or ``prompts`` of the server that a draft names.
+    """List the ``tools``, ``resources`` or ``prompts`` of the server selected in a form.
 
     Raises:
         FlowError: It names none, or that does not answer.
@@ -75,7 +75,7 @@ class ServerTools:
         self._caller = router_of(ctx.service).caller(ctx)
 
     async def listed(self) -> dict[str, dict[str, Any]]:
-        """Return the tools by name, as the protocol writes them.
+        """Return the server's raw tool definitions by name.
 
         Raises:
             CallFailedError: The server does not answer.
@@ -93,7 +93,7 @@ class ServerTools:
         hidden: Collection[str] = (),
         fixed: Callable[[dict[str, Any]], dict[str, Any]] = lambda _: {},
     ) -> Tool:
-        """Return a tool for agents; ``fixed`` makes its hidden arguments of a call's properties."""
+        """Return an agent tool; ``fixed`` computes its hidden arguments from the properties."""
 
         async def run(arguments: dict[str, Any], properties: Mapping[str, Any]) -> ToolResult:
             call = call_of(self.link, listed["name"], arguments | fixed(dict(properties)))
@@ -124,7 +124,7 @@ def arguments_form(chosen_by: str) -> Form:
 
 
 def arguments_field() -> Any:
-    """Declare the values that the form fixes."""
+    """Declare the field for the arguments that are set in the node's form."""
     return Field(
         default={},
         title="Arguments",
@@ -145,7 +145,7 @@ def form_schema(schema: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _plain(part: Any, root: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a property with one reference followed, and without the choice of null."""
+    """Simplify a property's schema: resolve one ``$ref``, and drop a null alternative."""
     if not isinstance(part, dict):
         return {}
     if isinstance(branches := part.get("anyOf"), list):

@@ -90,7 +90,7 @@ class TargetConfig(NodeWithCredentials):
         return self
 
     def _target(self, address: Address, ctx: Context | None, **options: Any) -> Target:
-        """Return the target; without a context it is one for a form."""
+        """Build the `Target` from the node's fields; ``ctx`` is None when a form asks."""
         name = {"key": self.header, "password": self.user}.get(self.login, self.client)
         url = self.token_url if self.login == "client" else options.pop("issuer", "")
         secret = self._credentials["secret"]
@@ -130,7 +130,7 @@ def own_url_field() -> Any:
 
 
 def shared_by(ctx: Context, id: str, type_name: str) -> Any:
-    """Return what a config node shares.
+    """Return the object that a running config node shares.
 
     Raises:
         FlowError: It does not run.

@@ -70,7 +70,7 @@ class McpTool(CallingNode):
         return [json.dumps(_mcp.form_schema(schema)) for schema in schemas]
 
     def start(self, ctx: Context) -> Receive:
-        """Offer the tool to agents, look for it whenever the list changes, return the handler."""
+        """Share the tool with agents, watch for its removal, and return the handler."""
         server: _mcp.ServerTools = shared_by(ctx, self.server, "mcp server")
         fixed, own = _mcp.fixed_arguments(ctx, self.arguments), self.tool.strip()
 

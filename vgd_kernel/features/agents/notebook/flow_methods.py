@@ -107,7 +107,7 @@ def _tools(
     first: str | None,
     last: str | None,
 ) -> list[str]:
-    """Return the ids of what is offered, after adding a tool where there is none."""
+    """Return the IDs of the nodes to publish, adding a *tool* node if there is none."""
     if place["type"] == "subflow":
         if not place.get("in") or not place.get("out"):
             raise FlowError(f'The subflow "{name}" must have both an input and an output.')
@@ -158,7 +158,7 @@ def _has_input(flow: BaseFlow, entry: Entry) -> bool:
 
 
 def _open_ports(entry: Entry, workers: Mapping[str, Entry]) -> list[int]:
-    """Return the outputs behind which no further work is done."""
+    """Return the output ports that are not wired to any node in ``workers``."""
     return [port for port, targets in enumerate(entry["wires"]) if not workers.keys() & targets]
 
 

@@ -238,7 +238,7 @@ class Handler(RequestHandler):
 
 
 def _answer_in(job: TaskEntry, message: types.Message, request: dict[str, Any]) -> Any:
-    """Return what a further message of a task answers."""
+    """Parse a follow-up message as the answer to the task's open question."""
     if message.context_id not in ("", job.task.context_id):
         raise FlowError(f"The task belongs to context {job.task.context_id}. Use that context.")
     if job.call is None or job.call.question is None or not job.call.is_asking:

@@ -46,7 +46,7 @@ ANSWER = "answer"
 
 @dataclass(frozen=True, slots=True)
 class Need:
-    """A row of *ask the caller*, whose help explains the fields; or a plain question."""
+    """One input requested from the caller: a row of *ask the caller*, or a plain question."""
 
     kind: str
     text: str
@@ -189,7 +189,7 @@ def answer_of(msg: Message, ctx: Context) -> Answer:
 
 
 def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int, ...]) -> Any:
-    """Return a value that keeps its labels in JSON; those that would change its form are noted."""
+    """Keep a value's field names and index in JSON, or in ``notes`` if its shape would change."""
     value = value.getvalue() if isinstance(value, io.StringIO) else named_row(value)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         note = f"[Each {type(value).__name__} tuple lists the fields {list(value._fields)}]"

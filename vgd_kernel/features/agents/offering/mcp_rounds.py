@@ -154,7 +154,7 @@ class Round:
             await session.report_progress(self._progress, None, payload)
 
     def _possible(self, question: Question) -> dict[str, Need]:
-        """Return the needs that the client can meet."""
+        """Return the requested inputs that the client supports; raise if a required one is not."""
         needs, capabilities = needs_of(question), self._request.session.client_capabilities
         possible = {
             key: need

@@ -45,7 +45,7 @@ _VERBOSE_LEVELS = ("debug", "info")
 
 @dataclass(slots=True)
 class _Client:
-    """A session of 2025-11-25 or before."""
+    """The session state of a client that uses MCP 2025-11-25 or earlier."""
 
     session: ServerSession
     level: str = "info"

@@ -305,7 +305,7 @@ class RouterLink:
 
 
 def _final(error: CallFailedError, summary: dict[str, Any]) -> CallFailedError:
-    """Return the error of a whole call, from that of its last attempt."""
+    """Build a call's final error from the last attempt's error and a summary of all attempts."""
     count = len(summary["attempts"])
     text = f"{summary['address']:.200}{f' ({count} attempts)' if count > 1 else ''}: {error}"
     final = CallFailedError(text, error.code, error.outcome)
@@ -324,7 +324,7 @@ class Inquiries:
     """
 
     def __init__(self, ctx: Context) -> None:
-        """Take the context of a node that asks people nothing else."""
+        """``ctx`` must belong to a node that asks users no other questions."""
         self._ctx = ctx
         self._pending = PendingRequests()
         self._people = ctx.people(self._take)

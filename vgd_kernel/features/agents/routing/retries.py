@@ -88,7 +88,7 @@ def status_failure(status: int, headers: Mapping[str, Any], body: str = "") -> C
 
 
 def network_failure(text: str, code: str) -> CallFailedError:
-    """Return the error for a request without an answer; the code is the system's."""
+    """Return the error for a request that got no response, given the system's error code."""
     if code in _NEVER_CONNECTED:
         advice = "Start the service, or correct the address."
         return CallFailedError(f"{text}; {advice}", code, "unsent")

@@ -116,14 +116,14 @@ class DeadLetterQueue:
         return {**shown, "node": self._ctx.id, "msgid": msg.get("_msgid", ""), "payload": payload}
 
     def send_again(self, ids: Sequence[str] | None = None) -> list[str]:
-        """Hand letters (None: all) to the node again, oldest first; return those that it had."""
+        """Resend dead letters (None: all), oldest first; return the IDs that were found."""
         letters = self._take(ids)
         for letter in letters:
             self._ctx.spawn(self._send(letter))
         return [letter["id"] for letter in letters]
 
     async def drop(self, ids: Sequence[str] | None = None) -> list[str]:
-        """Forget letters (None: all); return those that the node had."""
+        """Delete dead letters (None: all); return the IDs that were found."""
         dropped = [letter["id"] for letter in self._take(ids)]
         await self._forget(dropped)
         return dropped
@@ -196,7 +196,7 @@ class CallRouter:
 
 
 class NodeCaller:
-    """Implements `agents.router.Caller`; `agents.questions` asks its offers."""
+    """Implements `agents.router.Caller`, and publishes endpoints for `agents.questions`."""
 
     def __init__(
         self, ctx: Context, send_again: Callable[[Message], Awaitable[Any]] | None

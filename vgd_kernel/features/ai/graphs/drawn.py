@@ -1,12 +1,12 @@
 """Compiles a graph that is drawn on the canvas to a LangGraph ``StateGraph``.
 
-Its state has ``msg``, the last message of a branch, and ``inbox``, the letters that wait for
-steps. Each branch has a message of its own, as on wires. A letter is a dict::
+Its state has ``msg``, the last message of a branch, and ``inbox``, the messages that wait for
+steps. Each branch has its own message, as on wires. An inbox entry is called a *letter*::
 
-    {"to": STEP, "from": STEP, "msg": {...}, "forks": {STEP: the message where ways parted there}}
+    {"to": STEP, "from": STEP, "msg": {...}, "forks": {STEP: the message at that fork}}
 
 A step that asks a person sends itself a letter with a ``question``. So the question is in a
-checkpoint before `interrupt` is called, and the node is not run a second time to get at it.
+checkpoint before `interrupt` is called, and resuming does not run the node a second time.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def _last(before: Message, after: Message) -> Message:
 
 
 def _post(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
-    """Return the inbox without the first letters to a step, and with those that it has sent."""
+    """The inbox reducer: remove the letters that a step consumed, and add those that it sent."""
     if "step" not in change:
         return list(change["sent"])
     places = [place for place, letter in enumerate(inbox) if letter["to"] == change["step"]]
@@ -123,7 +123,7 @@ class DrawnGraph:
         return len(self._sources[id]) > 1 or self._facts[id][0] in _GATHERING
 
     def _upstream(self, id: str) -> set[str]:
-        """Return the steps from which a letter may still come to a step."""
+        """Return the steps that have a path to a step."""
         return set(reachable(self._sources[id], self._sources.__getitem__))
 
     def _route(self, id: str) -> RunnableLambda[FlowState, list[str]]:
@@ -144,7 +144,7 @@ class DrawnGraph:
         return self._command(self._shape.start, update, update["inbox"]["sent"])
 
     def _action(self, id: str, *, is_shown: bool) -> Action:
-        """Return a step; with ``is_shown``, it writes ``msg`` even if its branch continues."""
+        """Build a step's function; with ``is_shown``, it writes ``msg`` even in mid-branch."""
         upstream = self._upstream(id) if self._waits(id) else set()
         again = self._names[id]
 
@@ -190,7 +190,7 @@ class DrawnGraph:
         return Command(update=update, goto=list(dict.fromkeys([*targets, *more])))
 
     def _letters(self, id: str, sent: list[tuple[int, Message]], read: Letter) -> list[Letter]:
-        """Return the letters for what a step has sent after it read a letter."""
+        """Address a step's output messages to the next steps, recording a fork if there is one."""
         ports, forks = self._shape.edges[id], read["forks"]
         pairs = [(target, msg) for port, msg in sent if ports for target in ports[port]]
         if len({target for target, _ in pairs}) > 1:
@@ -199,7 +199,7 @@ class DrawnGraph:
         return [{"to": target, "from": id, "msg": msg, "forks": forks} for target, msg in pairs]
 
     def _joined(self, id: str, letters: list[Letter]) -> list[Letter]:
-        """Return one letter for those of branches that meet; others stay as they are."""
+        """Merge the letters into one if each is from a different branch; otherwise keep them."""
         if len(letters) < 2 or self._facts[id][0] in _GATHERING:
             return letters
         if len({letter["from"] for letter in letters}) < len(letters):
@@ -221,7 +221,7 @@ def node_name(text: str) -> str:
 
 
 def _join(earlier: Letter, later: Letter) -> Letter:
-    """Return the letter of two branches; their last common fork says what each has changed."""
+    """Three-way merge the letters of two branches, with their last common fork as the base."""
     forks = {step: msg for step, msg in earlier["forks"].items() if step in later["forks"]}
     base: Message = next(reversed(forks.values()), {})
     return {"msg": merge(base, earlier["msg"], later["msg"]), "forks": forks}

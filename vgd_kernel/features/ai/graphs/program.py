@@ -62,7 +62,7 @@ class Program(Protocol):
         """Run to the end, and send the result; or return questions by the ids of interrupts."""
 
     def node_of(self, name: str) -> str:
-        """Return what the canvas calls a node of the graph."""
+        """Return the canvas node ID for a LangGraph node name."""
 
     def shown(self, values: Any) -> Any:
         """Return a state as it is displayed to users."""
@@ -164,7 +164,7 @@ class DrawnProgram:
         return self._ids.get(name, name)
 
     def shown(self, values: Any) -> Any:
-        """Return the message that waits for the next step, or several by step; else the last."""
+        """Return the pending message (a dict by step if several), or else the last message."""
         letters = values.get("inbox", ())
         waiting = {each["to"]: each.get("question", each)["msg"] for each in letters}
         return waiting if len(waiting) > 1 else next(iter(waiting.values()), values.get("msg", {}))

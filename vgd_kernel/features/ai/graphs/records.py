@@ -2,7 +2,7 @@
 
 A thread is a record and a journal: the rows of its checkpoints as bytes, in pages. A step rewrites
 the last page and then the record, whose ``size`` says how much of the journal counts. So a write
-that a crash cut short is as if it had not begun. A pruned journal is written after the old one, and
+that a crash interrupted has no effect. A pruned journal is written after the old one, and
 the record's ``start`` then skips the old pages.
 """
 

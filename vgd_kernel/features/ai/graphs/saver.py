@@ -130,7 +130,7 @@ class JournalSaver(SqliteSaver):
         self._unwritten.pop(thread_id, None)
 
     def get_next_version(self, current: Any, channel: None) -> Any:
-        """Count; a checkpoint holds all its values, so branches may use the same numbers."""
+        """Increment the version. Branches may reuse numbers, as checkpoints hold all values."""
         return (current or 0) + 1
 
     async def _write(self, config: RunnableConfig) -> None:

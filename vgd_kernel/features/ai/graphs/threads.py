@@ -121,7 +121,7 @@ class Loader:
         return build
 
     async def program(self, thread: Thread, stack: AsyncExitStack | None = None) -> Program:
-        """Return the program, with the checkpoints of a thread at hand.
+        """Return the program, after loading a thread's checkpoints.
 
         It can run until ``stack`` closes. Without one, it can only read checkpoints.
 
@@ -392,7 +392,7 @@ class ThreadRunner:
         self._show()
 
     def _count(self) -> None:
-        """Let the steps show how many of the open questions are theirs."""
+        """Update each step's count of open questions, for its status."""
         counts = Counter(question.node for question in self._people.open())
         self._askers |= counts.keys() - {self._ctx.id}
         for step in self._askers & self._ctx.commons.people.keys():

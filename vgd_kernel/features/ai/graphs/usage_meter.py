@@ -137,7 +137,7 @@ class UsageMeter(BaseCallbackHandler):
         self._check(message or AIMessage(""), chunks, ending_of(metadata))
 
     def _check(self, message: Any, chunks: list[Any], ending: str) -> None:
-        """Judge an answer as a *chat model* node does. Only a stream can lack its end."""
+        """Check a response as a *chat model* node does. Only streams can lack a finish reason."""
         endings = [each for chunk in chunks if (each := ending_of(chunk.response_metadata))]
         if not endings and (ending or not chunks):
             endings = [ending or "stop"]

@@ -1,4 +1,8 @@
-"""Loads and runs a LangGraph graph that is defined in Python code."""
+"""Loads and runs a LangGraph graph that is defined in Python code.
+
+Also converts messages to and from the graph's state, streams its model output and tool calls, and
+recovers a conversation from empty answers and prompts that are too long.
+"""
 
 from __future__ import annotations
 
@@ -200,7 +204,7 @@ class WrittenProgram:
         )
 
     async def _repairs(self, config: RunnableConfig) -> list[Any]:
-        """Return the updates that make a conversation acceptable again after a failed question."""
+        """Return the state updates that make a conversation valid again after a failed turn."""
         record = self._records.find(config["configurable"]["thread_id"]).record
         forget = record.get("forget")
         if forget and "whole" in record:  # leaving out earlier turns did not help
@@ -302,7 +306,7 @@ class WrittenProgram:
         config: RunnableConfig,
         msg: Message,
     ) -> tuple[Any, list[Interrupt]]:
-        """Run the graph; if its answer is empty or its prompt too long, repeat a step that may be.
+        """Run the graph; retry a repeatable step after an empty answer or an oversized prompt.
 
         If that does not help, the turns that caused it are removed before the next question.
         """
@@ -496,7 +500,7 @@ def _show_tools(earlier: Any, turns: Any, pieces: Pieces) -> None:
 
 
 def _tool_text(result: Any) -> str | None:
-    """Return what an agent would read of a graph's tool result, if LangChain's text loses data."""
+    """Format a tool result as an *agent* node would, if LangChain's text would lose data."""
     if (meter := current_meter()) is None:
         return None
     with suppress(TypeError, ValueError, RecursionError):

@@ -236,7 +236,7 @@ class Client:
         return reply
 
     async def need_tools(self) -> None:
-        """Make sure that tools reach the model. A probe that is refused proves nothing."""
+        """Check that the model receives tool definitions. A rejected probe is inconclusive."""
         async with self._probing:
             if self._sees_tools:
                 return
@@ -405,7 +405,7 @@ class Client:
             raise FlowError(f'Cannot load the model "{settings.model}": {detail:.400}') from None
 
     async def _check_loading(self) -> None:
-        """Raise at the start what would fail every question, and warn of an idle budget."""
+        """Fail at startup if no request could work, and warn if the cost budget has no effect."""
         if self._settings.budget.money and is_free(self._settings):
             self._ctx.log(
                 f'The cost budget does not limit "{self._settings.model}", because a self-hosted '

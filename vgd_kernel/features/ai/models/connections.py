@@ -73,7 +73,7 @@ class Connection:
             raise ignores_tools(self.settings) from None
 
     def http_client(self, client_class: Any, **arguments: Any) -> Any:
-        """Return an httpx client that asks the guard and closes with the connection."""
+        """Return an httpx client that obeys the sandbox and closes with the connection."""
 
         async def prepare(request: Any) -> None:
             self.guard.check_request(request)

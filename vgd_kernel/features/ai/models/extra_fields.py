@@ -11,7 +11,7 @@ _STREAMED = ("reasoning_content", "reasoning", "refusal", "text", "summary", "th
 
 
 def extras_of(delta: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what LangChain does not read of a delta."""
+    """Return the nonstandard fields of a streamed delta, which LangChain ignores."""
     extras = _without(delta, _STANDARD)
     if calls := delta.get("tool_calls"):
         extras["tool_calls"] = [_without(call, ("type", "function")) for call in calls]

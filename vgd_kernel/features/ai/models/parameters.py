@@ -92,7 +92,7 @@ class Parameters:
         )
 
     def common(self) -> dict[str, Any]:
-        """Return the arguments that LangChain's packages name alike."""
+        """Return the arguments that have the same name in all LangChain provider packages."""
         names = ("temperature", "stop", "reasoning_effort", "response_format")
         return {name: getattr(self, name) for name in names}
 

@@ -71,7 +71,7 @@ def warn_of_estimate(ctx: Context) -> None:
 
 
 def check_budgets(ctx: Context, budgets: Iterable[Budget], *unrecorded: Usage) -> None:
-    """Make sure that a model may be asked.
+    """Check that no budget is exhausted, counting ``unrecorded`` usage too.
 
     Raises:
         BudgetError: One of the budgets is used up.

@@ -36,7 +36,7 @@ class Request:
     def __init__(
         self, settings: ModelSettings, turns: Sequence[Turn], tools: Sequence[Any], *, is_last: bool
     ) -> None:
-        """Only the last try may replace an empty answer with the text beside earlier calls."""
+        """With ``is_last`` (try), an empty answer may fall back on earlier tool calls' text."""
         self._is_last = is_last
         self.uses_earlier_text = False
         self._settings = settings

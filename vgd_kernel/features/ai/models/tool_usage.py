@@ -54,7 +54,10 @@ def downstream_types(ctx: Context) -> set[str | None]:
 
 
 def _accounts_of(msg: Message) -> list[Account]:
-    """A tool's requests reach the turn through its agent."""
+    """Return the usage accounts of a message's tool calls, or else that of its chat turn.
+
+    A tool's usage is added to the turn later, by its agent.
+    """
     of_calls = [accounts[id] for id in calls_of(msg) if id in accounts]
     return of_calls or ([accounts[turn]] if (turn := turn_of(msg)) in accounts else [])
 

@@ -73,14 +73,14 @@ class StepRecorder:
         return step is not None
 
     def asked(self, id: str, node: str) -> None:
-        """Note that a person is asked."""
+        """Record that a node asked the user a question."""
         if (step := self._unfinished(node) or self._agent()) is not None:
             step["has_asked"] = True
         else:
             self._steps.append({"node": node, "kind": "person", "question": id})
 
     def answered(self, id: str, answer: str) -> None:
-        """Note the answer where the node that asked puts it."""
+        """Record a user's answer under the output property of the node that asked."""
         for step in self._steps:
             if step.get("question") == id:
                 step["gave"] = {}
@@ -88,7 +88,7 @@ class StepRecorder:
                 paths.setter(path)(step["gave"], answer)
 
     def left(self, node: str, msg: Message) -> None:
-        """Note what reached a *chat out* node."""
+        """Record the message that reached a *chat out* node."""
         got = _expected(msg.get("payload"))
         self._steps.append({"node": node, "kind": "out", "got": got, "gave": {}})
 

@@ -241,7 +241,7 @@ class Conversations:
         return passages_of([*stored, (new.name, new.passages)] if new else stored)
 
     def takes_documents(self, *, is_visitor: bool) -> bool:
-        """Return whether uploads are allowed; by default, the owner's if *retrieve* follows."""
+        """Return whether uploads are allowed; by default only for owners, if *retrieve* follows."""
         if is_visitor or self.config.documents != "auto":
             return self.config.documents == "always"
         return "retrieve" in downstream_types(self.ctx)
@@ -401,7 +401,7 @@ class OpenTurn:
         self._touch()
 
     def began(self, node: str, msg: Message) -> None:
-        """Note what a model is asked."""
+        """Record a model's input."""
         self._error = ""
         self._usage_before[node] = msg.get("usage")
         self._steps.began(node, msg)
@@ -409,7 +409,7 @@ class OpenTurn:
         self._touch()
 
     def ended(self, node: str, msg: Message) -> None:
-        """Note what it answered; a graph that has to ask first ends its stream with None."""
+        """Record a model's output; the payload is None if a graph paused to ask the user."""
         if not self.turn.is_open or msg.get("payload") is None:
             return
         is_outermost = self._steps.ended(node, msg)
@@ -480,7 +480,7 @@ class OpenTurn:
         self._enter("waiting")
 
     def answered(self, id: str, answer: str | None) -> None:
-        """Note the answer to a question; None when it was given somewhere else."""
+        """Record the answer to a question; None if it was answered outside the chat."""
         questions = self.turn.questions
         for question in questions:
             if question["id"] == id:

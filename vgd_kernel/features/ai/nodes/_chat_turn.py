@@ -89,7 +89,7 @@ class ChatTurn:
         return view
 
     def take_tool(self, call: Any) -> None:
-        """Add a call of a tool, or its result to the one with its id that has none yet."""
+        """Record a tool call, or add a result to the pending call with the same ID."""
         if not isinstance(call, Mapping):
             return
         id = str(call.get("id") or len(self.tools))
@@ -104,7 +104,7 @@ class ChatTurn:
             row |= {"failed": True, "result": detail_text(error)}
 
     def take_details(self, msg: Message) -> None:
-        """Take the tools and sources that a message names."""
+        """Copy a message's tool calls, sources, and truncated and untrusted flags."""
         if isinstance(msg.get("tools"), list) and not self.tools:  # else pieces have brought them
             for call in msg["tools"]:
                 if isinstance(call, Mapping) and "args" in call:

@@ -79,7 +79,7 @@ def handler(
 
 
 def report(ctx: Context, msg: Message, usage: Usage, reply: Reply | None = None) -> None:
-    """Put the usage and the facts of a reply into an answer, and show them below the node."""
+    """Add usage, reasoning, fallback and truncation to a message, and set the node's status."""
     warnings = []
     if reply is not None:
         for name, value in (("reasoning", reply.reasoning), ("fallback", reply.fallback)):

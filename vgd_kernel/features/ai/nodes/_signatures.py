@@ -202,7 +202,7 @@ def _of_code(code: str, name: str) -> Signature | None:
 
 
 def _of_plain(function: Callable[..., Any], name: str) -> Signature:
-    """Return the signature of a function that is called with the arguments themselves."""
+    """Return the signature of a function that takes the tool's arguments as keywords."""
     named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
     hints = {}
     for each in read_signature(function).parameters.values():
@@ -229,7 +229,7 @@ def _definitions(module: ast.Module) -> dict[str, Any]:
 
 
 def declared(node: Node | None, policy: Policy) -> Node | None:
-    """Return a node whose functions can be defined in this process without running any code.
+    """Return a node that is safe to inspect in this process, with sandboxed code stripped.
 
     Of confined code only the functions stay, without decorators; of their annotations only plain
     types, and of their defaults only literals.
@@ -273,7 +273,7 @@ def _literal(default: ast.expr) -> ast.expr:
 
 
 def _is_type(annotation: ast.expr | None) -> bool:
-    """Return whether it is made of plain types; a text would be evaluated, but in ``Literal``."""
+    """Return whether an annotation is safe to evaluate: plain types, strings only in Literal."""
     match annotation:
         case ast.Name(name):
             return name in _TYPES

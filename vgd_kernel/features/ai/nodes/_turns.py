@@ -50,7 +50,7 @@ def as_text(value: Any) -> str:
 
 
 def system_turns(*parts: Any) -> list[Turn]:
-    """Return the one system turn that some texts make; none when all are empty."""
+    """Join texts into a single system turn; return an empty list if all are empty."""
     text = "\n\n".join(filter(None, (as_text(part).strip() for part in parts)))
     return [{"role": "system", "content": text}] if text else []
 

@@ -119,7 +119,7 @@ class LangGraph(NodeWithCredentials):
     @model_validator(mode="before")
     @classmethod
     def _infer_source(cls, raw: object) -> object:
-        """Let ``flow.add("langgraph", graph=…)`` do without a source."""
+        """Infer ``source`` if it is omitted, as in ``flow.add("langgraph", graph=…)``."""
         if isinstance(raw, dict) and "source" not in raw:
             return {**raw, "source": source_of(raw)}
         return raw

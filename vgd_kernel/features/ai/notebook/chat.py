@@ -227,7 +227,7 @@ class Chat:
             self._widget.show(self.conversation)
 
     def _answer(self, question: str, args: Mapping[str, Any]) -> Any:
-        """Answer the cell's output."""
+        """Handle a request from the chat widget."""
         if question == "shown":
             self._conversation = str(args["conversation"])
             return None

@@ -127,7 +127,7 @@ def _wire(flow: BaseFlow, answering: Entry) -> str:
 
 
 def _exits(flow: BaseFlow, graph: Entry, step: Entry) -> list[NodeRef]:
-    """Return the ports behind a step that lead to no further step of its graph."""
+    """Return the output ports, from a step onward, that are not wired to another step."""
     behind = nodes_of(flow, step["id"], "from")
     steps = {entry["id"] for entry in flow if entry.get("g") == graph.get("g")}
     return [

@@ -117,7 +117,7 @@ def _origin(value: object, kind: str, example: str) -> tuple[str, str, str]:
 
 
 class _Replay:
-    """Copies the values of data, and the statements that assign or visibly change other objects.
+    """Rebuilds a notebook variable as code, from data values and the statements that set it.
 
     Other statements may have side effects. They are left out, and named if they may matter.
     """
@@ -173,7 +173,7 @@ class _Replay:
         return "\n\n".join([needed.text(), *texts, *sorted(literals.imports), *values]).strip()
 
     def _need(self, name: str, at: int) -> None:
-        """Copy the assignment that a name had at a position, and the changes to that object."""
+        """Include the last assignment of a name before a position, and later changes to it."""
         places = self.assigned.get(name, [])
         first = max((index for index in places if index < at), default=None)
         if first is None or (name, at) in self._seen:
@@ -254,7 +254,7 @@ def _is_transparent(value: object) -> bool:
 
 
 def _evaluated(node: ast.AST) -> Iterator[str]:
-    """Yield the names outside the bodies of functions."""
+    """Yield the names that a statement uses outside function bodies."""
     if isinstance(node, ast.Name):
         yield node.id
     for child in ast.iter_child_nodes(node):

@@ -73,7 +73,7 @@ class _LiveSteps:
 
 
 def _blocking_too(action: Action) -> RunnableLambda[Any, Any]:
-    """Return a node that ``invoke`` can run as well as ``ainvoke``."""
+    """Wrap an async step, so that both ``invoke`` and ``ainvoke`` can run it."""
 
     async def run(state: Any) -> Any:
         return await action(state)

@@ -146,7 +146,7 @@ async def consult(
     earlier: Sequence[Sequence[str]] = (),
     repairs: int = 2,
 ) -> str:
-    """Start the agent with the entries of a model; see `Conversation.answer`."""
+    """Run the agent on a request with the given chat model; see `Conversation.answer`."""
     conversation, registry = Conversation(draft, model[0], report), installed().copy()
     registry.add(conversation.toolbox_type())
     document = FlowDocument([*model, *conversation.entries()])

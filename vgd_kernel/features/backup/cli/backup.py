@@ -145,7 +145,7 @@ def _back_up_now(contents: Contents, arguments: argparse.Namespace) -> int:
 
 
 def _order(seen: Callable[[Path], str] | None, arguments: argparse.Namespace) -> BackupOrder:
-    """Return options for another process; ``seen`` maps paths to that process's view."""
+    """Return backup options for another process; ``seen`` converts paths for that process."""
     from vgd_kernel.features.backup.encryption import check_passphrase, read_passphrase
 
     if arguments.passphrase or arguments.state:

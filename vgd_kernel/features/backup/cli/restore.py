@@ -198,7 +198,7 @@ def _places(folder: Path, manifest: Manifest, state: Path | None) -> tuple[Place
 
 
 def _correct_hub(folder: Path, moves: dict[Path, Path]) -> list[str]:
-    """Update the paths in the hub's note, and list files that still use old paths."""
+    """Update the paths that the hub has stored, and warn of config files that use old ones."""
     from vgd_kernel.features.backup.targets import moved
     from vgd_kernel.features.hub.spaces.hub_note import read_note, write_note
 

@@ -21,7 +21,7 @@ _INSTALL_EVENTS = ("preinstall", "install", "postinstall")
 
 
 def table(value: Any) -> Json:
-    """Return an object, or an empty one for any other value."""
+    """Return a value if it is a dict, otherwise an empty dict."""
     return value if isinstance(value, dict) else {}
 
 

@@ -22,7 +22,7 @@ _SECRET = re.compile("SECRET|TOKEN|PASSWORD|_KEY|_AUTH")
 
 
 def install(arguments: argparse.Namespace, find_cluster: Callable[[], bool]) -> int:
-    """Install and start the unit. ``find_cluster`` joins, and returns True given an identity."""
+    """Install and start the systemd unit. ``find_cluster`` returns whether it got an identity."""
     _require_systemd(arguments)
     if "@" in arguments.proxy:
         raise PlatformError(

@@ -314,7 +314,7 @@ class BacklogTracker:
         return orders
 
     def amend(self, copy: str, wiring: Json) -> Json:
-        """Return a wiring that waits for its replica's backlogs, and admits those for it."""
+        """Update a replica's wiring to wait for its own backlogs, and to accept incoming ones."""
         name, replica = deployment_of(copy), replica_of(copy)
         if name not in self._catalog:
             return wiring

@@ -41,15 +41,15 @@ class Cluster(Protocol):
 
     @property
     def scheduler(self) -> str:
-        """See the class."""
+        """The Dask scheduler's address."""
 
     @property
     def dashboard(self) -> str:
-        """See the class."""
+        """The Dask dashboard's address."""
 
     @property
     def problem(self) -> str:
-        """See the class."""
+        """The reason why workers cannot be discovered."""
 
     async def run(self, on_cards: OnCards) -> None:
         """Start, then repeatedly call ``on_cards`` with all workers' cards, until canceled."""

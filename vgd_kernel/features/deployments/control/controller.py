@@ -429,7 +429,7 @@ class Controller:
             self._tasks.spawn(self.tables.hear(card.name, progress, request, is_device=is_device))
 
     def table_faults(self, spec: DeploymentSpec) -> list[Fault]:
-        """Return why tables of a deployment are not merged with those of devices."""
+        """Return the faults that keep a deployment's tables from syncing with its devices."""
         item, relay = self.machine.items.get(spec.row.name), self.tables
         if item is None or relay is None or not spec.tables:
             return []
@@ -438,7 +438,7 @@ class Controller:
         return [Fault("", "", "", "interrupted", text) for text in sorted(texts)]
 
     def _free_on(self, address: str) -> list[str]:
-        """Return the replicas on a worker that need not pause when we cannot reach it."""
+        """Return the replicas on a worker that may keep running while it is unreachable."""
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]
 

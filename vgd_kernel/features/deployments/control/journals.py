@@ -109,7 +109,7 @@ class Journal:
 
 class Journals:
     def __init__(self, store: Store, *, size: int) -> None:
-        """Keep ``size`` records of each."""
+        """``size`` is the number of records that each journal keeps."""
         self._store = store
         self._size = size
         self._journals: dict[str, Journal] = {}

@@ -1,7 +1,7 @@
 """Lets a server command workers only while it is the leader. A single server always is.
 
-In a group of servers, one has it while it holds the term (`features/servers/term`). Once the term
-lapses, that server renews no lease and sends no order. So one lease after its own term began, the
+In a group, the leader is the server that holds the term (`features/servers/term`). Once its term
+expires, it renews no lease and sends no order. So one lease period after its own term began, the
 next leader knows that single-instance replicas are paused on every worker it cannot reach.
 """
 
@@ -73,7 +73,7 @@ class Leadership:
 
     @property
     def is_held(self) -> bool:
-        """Whether orders may be given now."""
+        """Whether this server may send orders now."""
         return self._lead is None or self._lead.is_held
 
     async def run(self) -> None:

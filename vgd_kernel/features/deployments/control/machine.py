@@ -676,7 +676,7 @@ class PlacementMachine:
         return [*self._reminders(verdict), *effects, *self._place_waiting()]
 
     def _charge(self, copy: Copy, card: WorkerCard, lost: Lost, ids: Iterable[str]) -> bool:
-        """Count a lost worker, which ran ``ids``, against a replica; return whether that fails."""
+        """Blame a replica for a lost worker that ran ``ids``; return True if it is now failed."""
         copy.losses = [*(t for t in copy.losses if t > lost.now - LOSSES_WITHIN_S), lost.now]
         neighbors = [id for id in ids if deployment_of(id) != deployment_of(copy.id)]
         is_harmful = neighbors and lost.cause != "stopped"

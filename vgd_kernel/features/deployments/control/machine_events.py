@@ -165,7 +165,7 @@ class Release:
 
 @dataclass(frozen=True, slots=True)
 class Overdue:
-    """The wait for a missing embedded worker is over, unless one has joined or left since."""
+    """The wait for a missing embedded worker timed out; ignored if one has joined or left since."""
 
     own_changes: int
 

@@ -32,11 +32,11 @@ class OfflinePolicy:
         self._terms: dict[str, _LastOrder] = {}
 
     def meet(self, card: WorkerCard) -> None:
-        """Remember a machine, even after it disconnects."""
+        """Record a machine's card, which is kept after the machine disconnects."""
         self._machines[card.home or card.name] = card
 
     def last_card(self, home: str) -> WorkerCard | None:
-        """Return the last card of the worker with a data directory."""
+        """Return the last card of the worker whose data directory is ``home``."""
         return self._machines.get(home) if home else None
 
     def when_alone(self, copy: Copy) -> WhenAlone:

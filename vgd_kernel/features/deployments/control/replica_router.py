@@ -211,7 +211,7 @@ async def _ask_owners(copies: Mapping[str, Link], question: str, args: Json) -> 
 
 
 async def _ask_for_data(copies: Mapping[str, Link], question: str, args: Json) -> Any:
-    """Return the data of a node in the replica that had the newest message, or a part of it."""
+    """Query a node's recent data on the replica with the newest message, or a part by ``ref``."""
     if "ref" in args:
         return await _ask_owners(copies, question, args)
     answers = {

@@ -1,4 +1,4 @@
-"""The autoscaling policy for the embedded cluster. Pure: readings in, one step out.
+"""The autoscaling policy for the embedded cluster: turns load readings into steps. No I/O.
 
 A worker is overloaded (*pressed*) when it responds slowly or has long queues. If that persists, the
 replica with the longest queue moves to a lightly loaded worker; without one, another worker starts

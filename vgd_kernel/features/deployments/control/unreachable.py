@@ -22,7 +22,7 @@ class _Listing:
 
 
 class UnreachableWorkers:
-    """Distinguishes workers that were never reachable from those that were lost. Pure."""
+    """Distinguishes workers that were never reachable from those that were lost. No I/O."""
 
     def __init__(self) -> None:
         self._listings: dict[str, _Listing] = {}  # by token
@@ -30,7 +30,7 @@ class UnreachableWorkers:
         self._reported: set[str] = set()
 
     def see(self, cards: Iterable[WorkerCard], now_s: float) -> list[WorkerCard]:
-        """Note listed workers; return the reported ones that have left."""
+        """Record the listed workers; return those reported as unreachable that have now left."""
         for card in cards:
             if not (card.uplink or card.embedded):
                 self._listings.setdefault(card.token, _Listing(card, now_s, now_s)).last_s = now_s

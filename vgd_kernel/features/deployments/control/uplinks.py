@@ -234,7 +234,7 @@ class Uplinks:
 
 
 async def _reaches(card: WorkerCard, identity: Identity) -> bool:
-    """Return whether this worker responds at its address; a thread does, even if it is busy."""
+    """Return whether a worker is directly reachable. A thread responds even while it is busy."""
     with contextlib.ExitStack() as stack, contextlib.suppress(OSError):
         for port in (card.port, card.pulse_port):
             async with awake_timeout(PROBE_LIMIT_S):

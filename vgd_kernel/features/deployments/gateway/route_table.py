@@ -112,7 +112,7 @@ class Row:
 
     @property
     def key(self) -> str:
-        """Names the claim in the stored order of claims."""
+        """The key of this route in the stored order of claims."""
         return f"{self.deployment} {self.route.claim}"
 
     def competes_with(self, other: Row) -> bool:
@@ -158,7 +158,7 @@ class RouteTable:
         )
 
     def owner_of(self, row: Row) -> Row | None:
-        """Return the earlier claim that takes requests of a row, if there is one.
+        """Return the earlier route that shadows a row, if any.
 
         A stopped stage keeps its routes, so that its callers never end up at another stage.
         """
@@ -169,7 +169,7 @@ class RouteTable:
         return self._owners[row.key]
 
     def rival_of(self, row: Row) -> Row | None:
-        """Return the running claim that forbids a new one, if there is one."""
+        """Return the running deployment's route that conflicts with a new one, if any."""
         rivals = (each for each in self.rows if each.is_wanted and not each.may_share(row))
         return next(filter(row.competes_with, rivals), None)
 
@@ -185,7 +185,7 @@ class RouteTable:
         return None
 
     def claims(self) -> list[Claim]:
-        """Return everything that a front has to forward."""
+        """Return all routes that a ``vgd serve`` in front of the gateway must forward."""
         rows = [row for row in self.rows if row.is_wanted]
         prefixes = (Claim("app", "", qualified_prefix(row.deployment)) for row in rows)
         return list(dict.fromkeys((*(row.route.claim for row in rows), *prefixes)))

@@ -267,7 +267,7 @@ class Gateway:
             worker.link.notify("gateway", notice=notice)
 
     def _is_main_ceded(self, ports: Ports) -> bool:
-        """Return whether a worker of this machine opens ``http_port`` to callers that we do not."""
+        """Return whether a local worker exposes ``http_port`` while the gateway is on loopback."""
         settings = ports.settings
         return is_loopback(settings.http_host) and any(
             worker.is_here
@@ -367,7 +367,7 @@ class Gateway:
             await self._ports.save()
 
     def _update(self) -> None:
-        """Bring table, ports, front and workers up to date."""
+        """Rebuild the routing table, and update the ports, the front server and the workers."""
 
         def seniority(name: str) -> tuple[bool, float]:  # for deployments of earlier releases
             is_elsewhere = any(route.labels for route in self._declared[name])

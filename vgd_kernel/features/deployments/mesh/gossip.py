@@ -89,10 +89,10 @@ class NoGossip:
         return False
 
     async def use_key(self, key: bytes) -> None:
-        """Need no key."""
+        """Do nothing."""
 
     async def forget_keys(self) -> None:
-        """Have no keys."""
+        """Do nothing."""
 
     async def close(self, *, leave: bool = True) -> None:
-        """Have nothing to close."""
+        """Do nothing."""

@@ -337,7 +337,7 @@ class Mesh:
         return await answer(sender, body)
 
     async def _list_members(self, sender: Member, body: Any) -> dict[str, str]:
-        """Return the address of each member by its id, for one that has no gossip."""
+        """Return each member's address by ID, for a peer that has no gossip library."""
         return {member.id: member.greeting.address for member in self.members()}
 
     async def _reach(self, sender: Member, id: str) -> float:

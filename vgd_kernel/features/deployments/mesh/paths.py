@@ -60,7 +60,7 @@ class Attached(Protocol):
     """Workers that are not members, but are connected to this member in another way."""
 
     def has_device(self, id: str) -> bool:
-        """Return whether one of them has an id."""
+        """Return whether a worker with this ID is attached."""
 
     async def open_wires(self, id: str) -> MeshStream:
         """Connect to its wires."""

@@ -1,4 +1,4 @@
-"""The mesh's membership list, as one member sees it. Pure: callers pass in the time.
+"""The mesh's membership list, as one member sees it. No I/O; callers pass in the time.
 
 It combines two sources. A *greeting* arrives over mutual TLS and proves a name; only that creates a
 member. A *rumor* arrives by gossip and proves nothing: it suggests an address to contact, or

@@ -143,7 +143,7 @@ def draw(
 
 
 def _map(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
-    """Return a mark per part, above the name of its worker."""
+    """Return a scatter trace with one marker per replica, stacked above its worker's name."""
     parts = sorted(partitions, key=lambda part: (part["worker"] or "", part["name"]))
     heights: Counter[str] = Counter()
     x, y = [], []

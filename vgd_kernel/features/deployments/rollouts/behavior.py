@@ -56,7 +56,7 @@ _MAX_MARKS = 64
 
 @dataclass(frozen=True, slots=True)
 class _Result:
-    """The result for one measure. ``is_suspect`` allows less for messages in transit."""
+    """The result for one measure. ``is_suspect`` makes less allowance for in-flight messages."""
 
     key: str
     name: str
@@ -334,9 +334,9 @@ class Behavior(BaseModel):
 
 
 def _blame(share: Share, variance: float) -> float | None:
-    """Return the score that both revisions together differ from before.
+    """Score how much the combined rate of both revisions differs from the rate before.
 
-    None when the difference between them only came with the keys.
+    Return None if the split by key alone explains the difference between the revisions.
     """
     old, new, before = share.old, share.new, share.before
     both = old.events + new.events, old.messages + new.messages

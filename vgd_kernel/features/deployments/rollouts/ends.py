@@ -1,4 +1,4 @@
-"""Finds the terminal nodes (*ends*) of a flow, and matches them across revisions. Pure."""
+"""Finds the terminal nodes (*ends*) of a flow, and matches them across revisions. No I/O."""
 
 from __future__ import annotations
 
@@ -66,7 +66,10 @@ class _Graph:
         return set(reachable(targets, self._next.__getitem__))
 
     def _is_end(self, id: str) -> bool:
-        """Debug nodes come and go, so the node before one is an end, too; so is an aggregator."""
+        """Return whether a node is an end: an aggregator, or followed only by debug nodes.
+
+        Debug nodes are ignored because they are often added and removed between revisions.
+        """
         entry = self.nodes[id]
         if has_type(entry, "link in", "link out"):
             return False

@@ -102,7 +102,7 @@ class OutcomeHistory:
         return name in self._watches and self._watches[name].is_up
 
     def end_failed(self, outcome: Outcome) -> None:
-        """Count the life of a failed revision as an incident, unless its outage is one."""
+        """Count a failed revision's lifetime as an incident, unless it already had an outage."""
         if not self._spend(outcome.flow).down_s and not outcome.incidents:
             outcome.recover(self._clock(), outcome.watched_s)
         self.touch(outcome)

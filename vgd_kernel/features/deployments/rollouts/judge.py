@@ -257,7 +257,7 @@ class Trial(BaseModel):
         return goal.counts_events and more.mean < (1 + goal.tolerance) * luck * fewer.mean
 
     def _has_moved(self, goal: Goal, old: Tally, new: Tally) -> bool:
-        """Return whether the keys explain a difference: the combined mean is unchanged."""
+        """Return whether the split by key explains a difference: the total mean is unchanged."""
         before = self.before.get(goal.id, Tally())
         if before.count < MIN_VALUES or not old.count:
             return False

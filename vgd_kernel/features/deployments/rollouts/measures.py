@@ -169,7 +169,7 @@ class Times(BaseModel):
 
     @property
     def is_complete(self) -> bool:
-        """Whether it covers the slow messages, too."""
+        """Whether enough messages were timed for the samples to include the slow ones."""
         return self.untimed < self.count / 3
 
     def quantile(self, share: float) -> float:

@@ -1,4 +1,4 @@
-"""Builds a rollout's `Observation` from the deployment's replicas and their metrics. Pure."""
+"""Builds a rollout's `Observation` from the deployment's replicas and their metrics. No I/O."""
 
 from __future__ import annotations
 

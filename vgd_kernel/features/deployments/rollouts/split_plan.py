@@ -1,4 +1,4 @@
-"""Decides whether two revisions of a flow can run side by side, and explains why not. Pure."""
+"""Decides whether two revisions of a flow can run side by side, and explains why not. No I/O."""
 
 from __future__ import annotations
 

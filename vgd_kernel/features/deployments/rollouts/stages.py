@@ -96,7 +96,7 @@ def _standing(tested: str | None, staged: str | None) -> str:
 
 
 def for_stage(entries: Iterable[Entry], target: str) -> list[Entry]:
-    """Return a flow without secrets, whose nodes name those of a stage's deployment."""
+    """Return a flow with its secrets replaced by references to the stage's own secrets."""
     staged = []
     for entry in entries:
         names = sorted({*marked(entry), *secrets_of(entry)})

@@ -1,4 +1,4 @@
-"""The state machine of one rollout. Pure; it gets an observation about once a second.
+"""The state machine of one rollout. It does no I/O, and gets an observation about once a second.
 
     starting      the new revision starts, beside the old one or in its place
     judging       it gets a growing share of the messages, and is compared
