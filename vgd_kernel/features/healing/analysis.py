@@ -154,7 +154,7 @@ class Analysis:
             if failing is not None and failing.is_since_revision:
                 yield _regression(flow, copy, id, failing)
             elif failing is not None and id not in callers and not is_shared:
-                yield _stuck(flow, copy, id, failing)
+                yield _error_symptom(flow, copy, id, failing)
 
     def _connections(self, flow: FlowReading, copy: ReplicaReading) -> Iterator[Symptom]:
         for circuit in copy.circuits:
@@ -227,10 +227,10 @@ class Analysis:
                     f'"{copy.id}" shares {worker.name} with "{hosted[0][1].id}", which saturates it'
                 )
                 moves = steps.move_copy(copy, seen)
-                yield Symptom(key, clause, (moves,) if moves else _growth(worker.name, seen))
+                yield Symptom(key, clause, (moves,) if moves else _scale_out(worker.name, seen))
 
 
-def _growth(worker: str, seen: Observation) -> tuple[Step, ...]:
+def _scale_out(worker: str, seen: Observation) -> tuple[Step, ...]:
     """Propose another worker, unless the cluster's autoscaler may add one."""
     step = None if seen.may_grow else steps.add_worker(seen.workers[worker], seen)
     return steps.applicable(step)
@@ -269,7 +269,7 @@ def _regression(flow: FlowReading, copy: ReplicaReading, node: str, failing: Fai
     )
 
 
-def _stuck(flow: FlowReading, copy: ReplicaReading, node: str, failing: Failing) -> Symptom:
+def _error_symptom(flow: FlowReading, copy: ReplicaReading, node: str, failing: Failing) -> Symptom:
     """Return a node's symptom; restarts are safe only if a broken resource fails every message."""
     assert copy.nodes is not None, "only measured nodes fail"
     key, cause = _key(flow, "errors", node), copy.nodes[node].cause

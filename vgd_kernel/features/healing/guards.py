@@ -48,12 +48,12 @@ def in_order(steps: Iterable[Step], key: Key, history: History) -> list[Step]:
             and action.outcome in ("helped", "no_help")
         ]
         own = [has_helped for is_own, has_helped in alike if is_own]
-        return -_chance(own), -_chance([has_helped for _, has_helped in alike])
+        return -_success_rate(own), -_success_rate([has_helped for _, has_helped in alike])
 
     return sorted(steps, key=chances)
 
 
-def _chance(outcomes: Sequence[bool]) -> float:
+def _success_rate(outcomes: Sequence[bool]) -> float:
     """Estimate a success rate by Laplace's rule of succession; it is 0.5 without data."""
     return (sum(outcomes) + 1) / (len(outcomes) + 2)
 
@@ -79,16 +79,18 @@ def objection(
     outcomes = [a.outcome for i, a in same if i.key == key and a.outcome in ("helped", "no_help")]
     if outcomes[-2:] == ["no_help", "no_help"]:
         return "it did not help the last two times"
-    if sum(_counts(a, now_s - HOUR_S) for _, a in own) >= settings.heal_per_hour:
+    if sum(_is_recent_automatic(a, now_s - HOUR_S) for _, a in own) >= settings.heal_per_hour:
         return f"the limit of {settings.heal_per_hour} remedies per hour has been reached"
-    treated: set[Subject] = {i.key.subject for i, a in history if _counts(a, now_s - STORM_S)}
+    treated: set[Subject] = {
+        i.key.subject for i, a in history if _is_recent_automatic(a, now_s - STORM_S)
+    }
     most = max(ALWAYS_TREATED, settings.heal_most_share * flows)
     if key.subject not in treated and len(treated) + 1 > most:
         return "other remedies were applied in the last 10 minutes, so the cause may be elsewhere"
     return ""
 
 
-def _counts(action: Action, since_s: float) -> bool:
+def _is_recent_automatic(action: Action, since_s: float) -> bool:
     is_own = action.by == LOOP and action.step.remedy != "set_aside"
     return is_own and action.steady_s > since_s
 

@@ -221,7 +221,7 @@ class Healer:
                 self.open[key] = self._begin(key, symptom.clause)
                 yield Changed(self.open[key], self.open[key].sentence)
             self.open[key].clause = symptom.clause
-            yield from self._treat(self.open[key], symptom, findings)
+            yield from self._plan_remedies(self.open[key], symptom, findings)
 
     def _begin(self, key: Key, clause: str) -> Incident:
         incident = Incident(next(reversed(self.incidents), 0) + 1, key, clause, self._time)
@@ -270,7 +270,9 @@ class Healer:
         traffic = self._findings.traffic
         return traffic.get(subject.flow, 0.0) if subject.flow else sum(traffic.values())
 
-    def _treat(self, incident: Incident, symptom: Symptom, findings: Findings) -> Iterator[Effect]:
+    def _plan_remedies(
+        self, incident: Incident, symptom: Symptom, findings: Findings
+    ) -> Iterator[Effect]:
         key = incident.key
         for done in incident.actions:
             if done.state == "done" and not done.outcome and not self._is_watched(key, done):
@@ -431,7 +433,7 @@ def outcome_of(
     if not before.was_present:
         return "unknown", "the problem was already resolving"
     if kind in ("errors", "regression"):
-        return _of_errors(kind, action, before, failure)
+        return _outcome_for_errors(kind, action, before, failure)
     if kind in ("backlog", "slow", "crowded", "cpu") and traffic < SAME_LOAD * before.traffic:
         return "unknown", "the load dropped at the same time"
     if kind == "slow" and lasted_s > PROMPT_S:
@@ -439,7 +441,7 @@ def outcome_of(
     return "helped", ""
 
 
-def _of_errors(
+def _outcome_for_errors(
     kind: Kind, action: Action, before: Baseline, failure: LastFailure | None
 ) -> tuple[Outcome, str]:
     """A remedy helped if the errors continued until it started, and none came after it."""

@@ -81,12 +81,12 @@ def look_ahead(
                 windows = _forecasts(series, resource, worker, limit, now=now, since=since)
                 forecasts += filter(None, [most_relevant(list(windows))])
     leaking = [f for f in forecasts if f.resource == "memory" and f.is_urgent]
-    traffic = _summed(series.read(TRAFFIC, {"flow": ""}, **_back(now, 7))) if leaking else {}
+    traffic = _summed(series.read(TRAFFIC, {"flow": ""}, **_last_days(now, 7))) if leaking else {}
     quiet_in_s = {
         f.worker: until_quiet_s(traffic, now=now, within_s=f.trend.left_s(f.limit)[0] / 2)
         for f in leaking
     }
-    uses = list(_uses(series, snapshot, first_on.values()))
+    uses = list(_usages(series, snapshot, first_on.values()))
     return Outlook(tuple(forecasts), quiet_in_s, frozenset(doubtful), capacity(uses, now))
 
 
@@ -122,19 +122,21 @@ def _forecasts(
                 yield Forecast(resource, worker, now, trend, limit, horizon_s)
 
 
-def _uses(series: SeriesStore, snapshot: Snapshot, one_per_host: Iterable[str]) -> Iterator[Usage]:
+def _usages(
+    series: SeriesStore, snapshot: Snapshot, one_per_host: Iterable[str]
+) -> Iterator[Usage]:
     now = snapshot.time_s
     used = snapshot.total("vgd_worker_memory_bytes")
     if used is None:
         return
     free = (snapshot.total("vgd_worker_memory_available_bytes", worker=w) for w in one_per_host)
-    memory = _summed(series.read(SERIES["memory"], **_back(now, 30)))
+    memory = _summed(series.read(SERIES["memory"], **_last_days(now, 30)))
     yield Usage("memory", memory | {now: used}, used + sum(filter(None, free)))
     cores = snapshot.total("vgd_worker_cpu_limit_cores") or 0.0
-    yield Usage("cpu", _summed(series.read(SERIES["cpu"], **_back(now, 30))), cores * CROWDED)
+    yield Usage("cpu", _summed(series.read(SERIES["cpu"], **_last_days(now, 30))), cores * CROWDED)
 
 
-def _back(now: float, days: int) -> Json:
+def _last_days(now: float, days: int) -> Json:
     return {"start_s": now - days * DAY_S, "end_s": now, "step_s": SLOT_S}
 
 

@@ -124,7 +124,9 @@ class HubCalls(JobCalls):
                 contents[canvas] = read_file(canvas)
         for named in (Path(file).resolve() for file in files):
             contents |= {file: read_file(file) for file in _files_in(named)}
-        paths = {file: _beside(f"{user}/{below.as_posix()}", target, file) for file in contents}
+        paths = {
+            file: _path_in_space(f"{user}/{below.as_posix()}", target, file) for file in contents
+        }
         for file, content in contents.items():
             self.put_file(paths[file], self._with_own_secrets(content, file))
         return paths[target]
@@ -174,7 +176,7 @@ def _files_in(named: Path) -> list[Path]:
     return [f for f in files if not any(part[0] == "." for part in f.relative_to(named).parts)]
 
 
-def _beside(path: str, target: Path, file: Path) -> str:
+def _path_in_space(path: str, target: Path, file: Path) -> str:
     """Return a file's path in the space, preserving its position relative to the target."""
     way = relative_path(file, target.parent)
     place = posixpath.normpath(posixpath.join(posixpath.dirname(path), way))

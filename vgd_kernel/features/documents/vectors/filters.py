@@ -71,7 +71,7 @@ class Filter:
             if not isinstance(values, (list, tuple)):
                 raise _refused(value, f"a list after {operator}")
             equal = json.dumps(
-                [same for each in values for same in _spellings(self._checked(each))]
+                [same for each in values for same in _equivalents(self._checked(each))]
             )
             test = f"value IN (SELECT value FROM json_each({self._bind(equal)}))"  # noqa: S608 - a placeholder
         field = f"SELECT chunk FROM vgd_fields WHERE collection = ?1 AND key = {self._bind(key)}"  # noqa: S608 - a placeholder
@@ -117,7 +117,7 @@ def number_in(text: Any = None, /, *_: Any) -> int | float | None:
     return float(text) if "." in text else int(text)
 
 
-def _spellings(value: str | float) -> list[str | float]:
+def _equivalents(value: str | float) -> list[str | float]:
     """Return all string and numeric forms that count as equal to a filter value."""
     if isinstance(value, bool):
         return [value, str(value), str(value).lower(), str(value).upper()]
@@ -125,7 +125,7 @@ def _spellings(value: str | float) -> list[str | float]:
         if value.lower() in ("true", "false"):
             return [value, value.lower() == "true"]
         number = number_in(value)
-        return [value, number] if number is not None and value in _spellings(number) else [value]
+        return [value, number] if number is not None and value in _equivalents(number) else [value]
     if not math.isfinite(value):
         return []
     whole, _, decimals = f"{Decimal(str(value)):f}".partition(".")

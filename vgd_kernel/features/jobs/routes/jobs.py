@@ -60,7 +60,7 @@ class CheckHandler(VGDHandler):
         preview = await (await self.platform())[Schedule].preview(fields)
         problems = [{"field": field, "text": text} for field, text in preview.problems]
         facts = asdict(preview) | (
-            {} if problems else await _warned(self, fields, preview.warnings)
+            {} if problems else await _warnings(self, fields, preview.warnings)
         )
         self.answer({**facts, "problems": problems, "defaults": defaults()})
 
@@ -99,10 +99,10 @@ async def _fields(handler: VGDHandler) -> dict[str, Any]:
 async def _changed(handler: VGDHandler, id: str) -> dict[str, Any]:
     schedule = (await handler.platform())[Schedule]
     job = {**await schedule.describe(id), **await schedule.remarks(id)}
-    return job | await _warned(handler, job, job.get("warnings", ()))
+    return job | await _warnings(handler, job, job.get("warnings", ()))
 
 
-async def _warned(handler: VGDHandler, job: dict[str, Any], own: Sequence[str]) -> dict[str, Any]:
+async def _warnings(handler: VGDHandler, job: dict[str, Any], own: Sequence[str]) -> dict[str, Any]:
     """Return the ``own`` warnings plus the sandbox's; an empty dict if the sandbox has none."""
     sandboxes = (await handler.platform())[JobSandboxes]
     texts = await asyncio.to_thread(sandboxes.warnings, job.get("name") or "", job["target"])
@@ -187,7 +187,7 @@ class JobWatch(StoredWatch):
     async def change(self, after: Facts | None) -> dict[str, Any]:
         """Return the change under the job's name and id."""
         if not (self.before and after):
-            self.before, after = _unusual(self.before), _unusual(after)
+            self.before, after = _non_default_fields(self.before), _non_default_fields(after)
         name = str((after or self.before or {}).get("name", self.key))
         return await super().change(after) | {
             "id": self.key[:MAX_NAME_LENGTH],
@@ -195,7 +195,7 @@ class JobWatch(StoredWatch):
         }
 
 
-def _unusual(job: Facts | None) -> Facts | None:
+def _non_default_fields(job: Facts | None) -> Facts | None:
     """Return the fields of a job that differ from the defaults."""
     usual = JobPlan(target="?").model_dump(mode="json")
     return job and {name: value for name, value in job.items() if value != usual.get(name)}
