@@ -61,11 +61,11 @@ def keep_moved_names(module: str) -> None:
 
     def look_up(name: str) -> Any:
         if name == "__all__" and module in moved():
-            return [each for home in _homes(module) for each in vars(home) if each[0] != "_"]
+            return [each for home in _successors(module) for each in vars(home) if each[0] != "_"]
         if not (name.startswith("_") or f"{module}.{name}" in moved()):
             if name in renamed(module):
                 return getattr(sys.modules[module], renamed(module)[name])
-            for home in _homes(module):
+            for home in _successors(module):
                 if hasattr(home, name):
                     return getattr(home, name)
         raise AttributeError(f"module {module!r} has no attribute {name!r}")
@@ -73,7 +73,7 @@ def keep_moved_names(module: str) -> None:
     vars(sys.modules[module])["__getattr__"] = look_up
 
 
-def _homes(old: str) -> Iterator[ModuleType]:
+def _successors(old: str) -> Iterator[ModuleType]:
     """Import the successors of an old module, and give them their old names."""
     for name in moved().get(old, ()):
         home = importlib.import_module(name)
@@ -123,7 +123,7 @@ class MovedModules:
         modules in it a second time, under their old names.
         """
         if len(moved()[module.__name__]) == 1 and not hasattr(module, "__path__"):
-            sys.modules[module.__name__] = next(_homes(module.__name__))
+            sys.modules[module.__name__] = next(_successors(module.__name__))
         else:
             keep_moved_names(module.__name__)
 

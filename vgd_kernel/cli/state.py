@@ -57,7 +57,7 @@ def run(arguments: argparse.Namespace) -> int:
         {
             "name": each.path.name,
             "folder": each.origin.path,
-            "standing": "here" if each.path == state else _standing(each, arguments.json),
+            "standing": "here" if each.path == state else _status_text(each, arguments.json),
             "jobs": each.jobs,
             "deployments": each.deployments,
         }
@@ -67,7 +67,7 @@ def run(arguments: argparse.Namespace) -> int:
     return 0
 
 
-def _standing(state: StateSummary, as_json: bool) -> str:
+def _status_text(state: StateSummary, as_json: bool) -> str:
     if state.origin.set_aside:
         return "set aside" if as_json else "replaced"  # scripts read the JSON value
     if state.is_used():

@@ -176,10 +176,12 @@ class Recording(Sequence[Delivery]):
             if delivery.source:
                 stubs[delivery.source] = ()
             after_s = round(max(0.0, delivery.time_s - before_s), 6)
-            sends.append(Given(node=delivery.node, msg=_own(delivery.msg), after_s=after_s))
+            sends.append(
+                Given(node=delivery.node, msg=_for_test_case(delivery.msg), after_s=after_s)
+            )
             before_s = delivery.time_s
         expect = tuple(
-            Expected(node=node, messages=tuple(_own(msg) for msg in self.of(node)))
+            Expected(node=node, messages=tuple(_for_test_case(msg) for msg in self.of(node)))
             for node in outputs
         )
         return FlowCase(name=name, given=tuple(sends), expect=expect, stub=stubs).to_json()
@@ -222,7 +224,7 @@ class Recording(Sequence[Delivery]):
             ) from None
 
 
-def _own(msg: Message) -> Message:
+def _for_test_case(msg: Message) -> Message:
     """Return a JSON copy of a message without its ID, for a test case."""
     copy = clone(msg)
     copy.pop("_msgid", None)

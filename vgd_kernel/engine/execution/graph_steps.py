@@ -166,7 +166,7 @@ class GraphSteps:
         """Wait until the node's output can be attributed to this step, then open the step."""
         msgids = {str(msg.get("_msgid")) for msg in msgs}
         others = self._open[node.id]
-        while others and (other := _in_the_way(node, msgids, others)):
+        while others and (other := _blocking_step(node, msgids, others)):
             await asyncio.wait((other.ended,))
             await asyncio.sleep(0)  # its task needs one loop iteration to remove it
         outcome = Outcome(msgids, len(msgs), asyncio.get_running_loop().create_future())
@@ -238,7 +238,7 @@ class GraphSteps:
             outcome.end(StepError(step, "The node was restarted during its step."))
 
 
-def _in_the_way(node: RunningNode, msgids: set[str], others: list[Outcome]) -> Outcome | None:
+def _blocking_step(node: RunningNode, msgids: set[str], others: list[Outcome]) -> Outcome | None:
     """Return an open step that must end before a step with these messages can start."""
     waits = node.plan.builtin_type not in _SILENT and (
         (node.samples is not None and node.samples.waits)

@@ -292,7 +292,7 @@ class ScopeStore:
 
     def _place(self, path: str, store: str) -> tuple[ScopeStore | None, str, str]:
         """Resolve a path's prefixes to a scope (None if there is none), a path and a store."""
-        path, store = _outside(path, store)
+        path, store = _path_and_store(path, store)
         if path.startswith(_PARENT) or path == "$parent":
             rest = path[len(_PARENT) :]
             return self._parent if rest else None, rest, store
@@ -356,7 +356,7 @@ _METHODS = frozenset({"get", "set", "keys"})
 """Global context keys that Node-RED does not list, because they used to be its methods."""
 
 
-def _outside(path: str, store: str) -> tuple[str, str]:
+def _path_and_store(path: str, store: str) -> tuple[str, str]:
     """Split a key into its path and its ``#:(store)::`` prefix; an explicit ``store`` wins."""
     named, path = split_store(path)
     if not path:
@@ -432,7 +432,7 @@ class CommittedStore(NamedStore):
 
     def commit(self, scope: ScopeId, path: str) -> Awaitable[None]:
         """Return an awaitable that completes when this or a newer value is committed."""
-        return self._enlist((scope, paths.parse(path)[0]))
+        return self._schedule_save((scope, paths.parse(path)[0]))
 
     @property
     def writes_through(self) -> bool:
@@ -441,9 +441,9 @@ class CommittedStore(NamedStore):
     def changed(self, scope: ScopeId, key: Any) -> None:
         """Schedule a save of a value that was modified without `set`."""
         super().changed(scope, key)
-        self._enlist((scope, key))
+        self._schedule_save((scope, key))
 
-    def _enlist(self, place: ValueKey) -> Awaitable[None]:
+    def _schedule_save(self, place: ValueKey) -> Awaitable[None]:
         self._next.places[place] = None
         if self._saving is None or self._saving.done():
             self._saving = asyncio.get_running_loop().create_task(self._save_all())

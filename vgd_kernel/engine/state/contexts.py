@@ -91,7 +91,7 @@ class Contexts:
         }
         for id, state in saved.get("states", {}).items():
             if id not in self.states and id in flow.nodes:
-                self._keep_lasting(id, state)
+                self._keep_durable(id, state)
         self.holders: dict[str, tuple[Callable[[], Iterable[Any]], str]] = {}
         self.on_holder: Callable[[], None] = lambda: None
         self.logs: dict[str, list[Any]] = saved.get("logs", {})
@@ -204,7 +204,7 @@ class Contexts:
         Call this for every node that a deployment stops, even if it restarts. With configured
         stores the context is preserved, as in Node-RED. `DURABLE_PREFIX` values always are.
         """
-        self._keep_lasting(id, self.states.pop(id, {}))
+        self._keep_durable(id, self.states.pop(id, {}))
         held, mode = self.holders.pop(id, (None, ""))
         if held is not None and self.custody is not None and self.custody.is_on:
             self.logs[id], self.log_modes[id] = list(held()), mode
@@ -212,7 +212,7 @@ class Contexts:
             scope = self.node_scope(id, container)
             self.stores[self.default].remove(scope)
 
-    def _keep_lasting(self, id: str, state: Mapping[Any, Any]) -> None:
+    def _keep_durable(self, id: str, state: Mapping[Any, Any]) -> None:
         if lasting := {
             key: value for key, value in state.items() if str(key).startswith(DURABLE_PREFIX)
         }:

@@ -232,15 +232,16 @@ class _Wires:
         """Return an entry rewired for a partition, or the same object if nothing changes."""
         if entry["type"] == "link out" and entry.get("mode", "link") == "link":
             targets = [target for _, target in self._homes.steps[entry["id"]]]
-            return {**entry, "links": self._lead(entry, 0, targets, name)}
+            return {**entry, "links": self._rewire_port(entry, 0, targets, name)}
         wires = entry.get("wires")
         ports = wires if isinstance(wires, list) else []
         led = [
-            self._lead(entry, port, texts_of(targets), name) for port, targets in enumerate(ports)
+            self._rewire_port(entry, port, texts_of(targets), name)
+            for port, targets in enumerate(ports)
         ]
         return entry if led == ports else {**entry, "wires": led}
 
-    def _lead(self, entry: Entry, port: int, targets: list[str], name: str) -> list[str]:
+    def _rewire_port(self, entry: Entry, port: int, targets: list[str], name: str) -> list[str]:
         """Return a port's targets in a partition, with crossings in place of remote targets."""
         ends: dict[str, None] = {}
         away: dict[str, Crossing] = {}

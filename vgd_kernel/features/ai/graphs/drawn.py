@@ -38,7 +38,7 @@ def _last(before: Message, after: Message) -> Message:
     return after
 
 
-def _post(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
+def _update_inbox(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
     """The inbox reducer: remove the letters that a step consumed, and add those that it sent."""
     if "step" not in change:
         return list(change["sent"])
@@ -51,7 +51,7 @@ class FlowState(TypedDict, total=False):
     """The state of a drawn graph; see the module."""
 
     msg: Annotated[dict[str, Any], _last]
-    inbox: Annotated[list[Letter], _post]
+    inbox: Annotated[list[Letter], _update_inbox]
 
 
 class FlowMessage(TypedDict, total=False):

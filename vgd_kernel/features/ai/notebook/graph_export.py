@@ -35,7 +35,7 @@ def export_graph(
     labels = {id: node_name(steps.describe(id)[1] or id) for id in shape.edges}
     counts = Counter([*labels.values(), *(id for id in labels if labels[id] != id)])
     names = {id: label if counts[label] == 1 else node_name(id) for id, label in labels.items()}
-    return DrawnGraph(shape, steps, names).builder(_blocking_too).compile(checkpointer=checkpointer)
+    return DrawnGraph(shape, steps, names).builder(_as_runnable).compile(checkpointer=checkpointer)
 
 
 class _LiveSteps:
@@ -72,7 +72,7 @@ class _LiveSteps:
         return await engine_loop().join(self._steps().answer(question, answer))
 
 
-def _blocking_too(action: Action) -> RunnableLambda[Any, Any]:
+def _as_runnable(action: Action) -> RunnableLambda[Any, Any]:
     """Wrap an async step, so that both ``invoke`` and ``ainvoke`` can run it."""
 
     async def run(state: Any) -> Any:

@@ -358,7 +358,7 @@ class Controller:
         """Monitor a worker until its link is lost, then handle the replicas it may still run."""
         card, address, limit_s = link.card, link.card.address, self._busy_limit_s
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
-        free, hear = partial(self._free_on, address), partial(self._on_vitals, address)
+        free, hear = partial(self._offline_replicas, address), partial(self._on_vitals, address)
         beat = partial(poll_vitals, link, free, hear, limit_s)
         tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
         if card.can("backlogs"):
@@ -437,7 +437,7 @@ class Controller:
         texts = {text for card in cards for text in relay.problems(card.name, spec.tables)}
         return [Fault("", "", "", "interrupted", text) for text in sorted(texts)]
 
-    def _free_on(self, address: str) -> list[str]:
+    def _offline_replicas(self, address: str) -> list[str]:
         """Return the replicas on a worker that may keep running while it is unreachable."""
         copies = self.machine.copies_on(address)
         return [c.id for c in copies if self.machine.when_alone(c) != "once"]

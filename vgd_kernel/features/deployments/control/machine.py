@@ -432,13 +432,13 @@ class PlacementMachine:
         ]
 
     def handle(self, event: ClusterEvent) -> list[Effect]:
-        return [self._with_terms(effect) for effect in self._handle(event)]
+        return [self._with_offline_behavior(effect) for effect in self._handle(event)]
 
     def when_alone(self, copy: Copy) -> WhenAlone:
         """Return a replica's offline behavior."""
         return self._pinning.when_alone(copy)
 
-    def _with_terms(self, effect: Effect) -> Effect:
+    def _with_offline_behavior(self, effect: Effect) -> Effect:
         if not isinstance(effect, StartOn) or (copy := self.copy(effect.name)) is None:
             return effect
         return replace(effect, when_alone=self._pinning.order(copy, self.workers[effect.address]))
@@ -544,7 +544,7 @@ class PlacementMachine:
         for copy in item.wanted():
             revision = item.revision_of(copy) if copy.device else item.revision
             if copy.ordered != revision or not copy.is_placed:
-                self._acquit(copy)
+                self._clear_losses(copy)
                 copy.refused = 0
             if not copy.is_placed and copy.phase != "missing":
                 copy.phase, copy.reason = "waiting", ""
@@ -699,7 +699,7 @@ class PlacementMachine:
         self._suspects.convict(copy.id, neighbors, lost.now)
         return True
 
-    def _acquit(self, copy: Copy) -> None:
+    def _clear_losses(self, copy: Copy) -> None:
         copy.losses.clear()
         copy.was_lost = copy.ends_workers = False
         self._suspects.forget(copy.id)
@@ -814,7 +814,7 @@ class PlacementMachine:
         if copy is None or copy.phase not in ("running", "failed"):
             return []
         if copy.phase == "failed":
-            self._acquit(copy)
+            self._clear_losses(copy)
             copy.phase, copy.reason = "waiting", ""
             return [*self._sync_device(copy.device), *self._place_waiting()]
         item, address = self.items[deployment_of(copy.id)], event.address or copy.address

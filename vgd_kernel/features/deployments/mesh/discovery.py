@@ -151,25 +151,27 @@ class Discovery:
         for address in addresses:
             # any one bootstrap address is enough to begin with; the many others can wait
             pause_s = retry_s if address in self._settings.bootstrap else RETRY_S[1]
-            self._begin(("meet", address), pause_s, partial(self._meet, address))
+            self._begin(("meet", address), pause_s, partial(self._connect_to, address))
         unproven = {rumor.id: rumor for rumor in roster.unproven()}
         self.strangers = {id: text for id, text in self.strangers.items() if id in unproven}
         for rumor in unproven.values():
-            self._begin(("prove", rumor.id + rumor.life), RETRY_S[1], partial(self._prove, rumor))
+            self._begin(
+                ("prove", rumor.id + rumor.life), RETRY_S[1], partial(self._verify_rumor, rumor)
+            )
         unheard = [m for m in members if not (r := roster.rumors.get(m.id)) or not r.seems_alive]
         unheard = list(filter(self._shares_gossip, unheard))
         if unheard:  # one is enough, since it reports all members that it knows
             self._begin(("join", ""), RETRY_S[0], partial(self._join, random.choice(unheard)))  # noqa: S311 - no secret
         if now_s >= self._round_s:
             self._round_s = now_s + ROUND_S
-            self._round(members, now_s)
+            self._probe_round(members, now_s)
         return not members
 
-    def _round(self, members: list[Member], now_s: float) -> None:
+    def _probe_round(self, members: list[Member], now_s: float) -> None:
         mesh = self._mesh
         unwatched = [member.id for member in members if not self._shares_gossip(member)]
         if members and not mesh.greeting.gossip_port:
-            self._begin(("list", ""), 0.0, partial(self._ask_around, random.choice(members)))  # noqa: S311 - no secret
+            self._begin(("list", ""), 0.0, partial(self._fetch_members, random.choice(members)))  # noqa: S311 - no secret
         for member in mesh.roster.neighbors(now_s, [*self.partners(), *unwatched]):
             self._begin(("probe", member.id), 0.0, partial(self._probe, member))
         for member in members:
@@ -205,7 +207,7 @@ class Discovery:
         self._busy.add(job)
         self._tasks.spawn(attempt())
 
-    async def _meet(self, address: str) -> None:
+    async def _connect_to(self, address: str) -> None:
         if address not in self._settings.bootstrap:
             async with self._dialing:
                 await self._mesh.paths.meet(address)
@@ -217,7 +219,7 @@ class Discovery:
                 logger.warning("%s; retrying", error)
             self._failures[address] = str(error)
 
-    async def _prove(self, rumor: Rumor) -> None:
+    async def _verify_rumor(self, rumor: Rumor) -> None:
         paths = self._mesh.paths
         async with self._dialing:
             try:
@@ -235,12 +237,12 @@ class Discovery:
     def _shares_gossip(self, member: Member) -> bool:
         return bool(self._mesh.greeting.gossip_port and member.greeting.gossip_port)
 
-    async def _ask_around(self, member: Member) -> None:
+    async def _fetch_members(self, member: Member) -> None:
         mesh = self._mesh
         listed = await mesh.request(member, "members")
         for id in listed.keys() - {mesh.id, *(known.id for known in mesh.members())}:
             rumor = Rumor(id, "alive", str(listed[id]), "")
-            self._begin(("prove", id), RETRY_S[1], partial(self._prove, rumor))
+            self._begin(("prove", id), RETRY_S[1], partial(self._verify_rumor, rumor))
 
     async def _join(self, member: Member) -> None:
         caller = await self._mesh.paths.direct(member.id)

@@ -109,7 +109,7 @@ class BaseDeployment(ExtendedRun):
             if fault["node"] == id and fault["kind"] in ("left-out", "not-started"):
                 raise FlowError(fault["text"])
 
-    def _log_trouble(self, status: Mapping[str, Any]) -> None:
+    def _log_problems(self, status: Mapping[str, Any]) -> None:
         if status["state"] in ("degraded", "failed"):
             logger.warning('Deployment "%s": %s. %s', self.name, status["state"], status["reason"])
         for problem in status.get("problems", ()):
@@ -137,7 +137,7 @@ class BaseDeployment(ExtendedRun):
                 show(states.count("running"), of=len(states), text=text)
                 workers &= WORKERS_START not in status["reason"]
                 if state != "starting" and (state != "waiting" or workers):
-                    self._log_trouble(status)
+                    self._log_problems(status)
                     break
                 time.sleep(0.05)
             else:
@@ -251,7 +251,7 @@ class BaseDeployment(ExtendedRun):
                 break
             if not is_checked:
                 is_checked = True
-                self._log_trouble(self.condition)
+                self._log_problems(self.condition)
         if cuts:
             more = f" (and {len(cuts) - 1} more are truncated)" if len(cuts) > 1 else ""
             warnings.warn(

@@ -109,7 +109,7 @@ def draw(
     from plotly.subplots import make_subplots
 
     figure = make_subplots(rows=2, cols=1, row_heights=[0.6, 0.4], vertical_spacing=0.28)
-    figure.add_trace(_map(go, status["partitions"]), row=1, col=1)
+    figure.add_trace(_replica_markers(go, status["partitions"]), row=1, col=1)
     per_second = Counter(int(until - time) for time in times if 0 <= until - time < span_s)
     seconds = range(span_s - 1, -1, -1)
     figure.add_trace(
@@ -142,7 +142,7 @@ def draw(
     return figure
 
 
-def _map(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
+def _replica_markers(go: Any, partitions: Iterable[Mapping[str, Any]]) -> go.Scatter:
     """Return a scatter trace with one marker per replica, stacked above its worker's name."""
     parts = sorted(partitions, key=lambda part: (part["worker"] or "", part["name"]))
     heights: Counter[str] = Counter()

@@ -295,7 +295,7 @@ class Behavior(BaseModel):
             if (new.events > share.expected) != is_more or top <= factor * low:
                 proof = hint = 0.0
             if is_keyed and share.before.messages >= MIN_MESSAGES:
-                blame = _blame(share, variance)
+                blame = _combined_score(share, variance)
                 if blame is None:
                     return 0.0, False
                 proof = proof if blame >= SUSPECT else 0.0
@@ -333,7 +333,7 @@ class Behavior(BaseModel):
             yield _Result(f"latency:{key}", name, old, new, text, proof, is_wide)
 
 
-def _blame(share: Share, variance: float) -> float | None:
+def _combined_score(share: Share, variance: float) -> float | None:
     """Score how much the combined rate of both revisions differs from the rate before.
 
     Return None if the split by key alone explains the difference between the revisions.

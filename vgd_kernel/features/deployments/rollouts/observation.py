@@ -49,7 +49,7 @@ def observe(
         if item.revision_of(copy) == item.revision
         and (rollout.phase != "returning" or is_canary(copy.id))
     ]
-    troubles = (_trouble(copy, rollout, item.revision) for copy in on_trial)
+    troubles = (_failure_reason(copy, rollout, item.revision) for copy in on_trial)
     slots = split.slots if split else 0
     # a canary gets its first message only after all replicas have begun to measure
     is_measured = split is None or rollout.phase != "starting" or reading.stable is not None
@@ -68,7 +68,7 @@ def observe(
     )
 
 
-def _trouble(copy: Copy, rollout: RolloutState, revision: int) -> str:
+def _failure_reason(copy: Copy, rollout: RolloutState, revision: int) -> str:
     if copy.phase == "failed" or copy.refused == revision:
         return f"it cannot run: {copy.reason}".rstrip(".")
     if rollout.sources and is_canary(copy.id) and (copy.was_lost or copy.phase == "missing"):

@@ -75,7 +75,7 @@ class PromotionPlan:
             "target_revision": self.present.number if self.present else None,
             "changes": [str(change) for change in changes],
             "values": {
-                name: _standing(tested.get(name), self.environment.get(name))
+                name: _compare_values(tested.get(name), self.environment.get(name))
                 for name in sorted({*tested, *self.environment})
             },
             "secrets": {
@@ -89,7 +89,7 @@ class PromotionPlan:
         }
 
 
-def _standing(tested: str | None, staged: str | None) -> str:
+def _compare_values(tested: str | None, staged: str | None) -> str:
     if tested is None or staged is None:
         return "missing" if staged is None else "only here"
     return "same" if tested == staged else "differs"

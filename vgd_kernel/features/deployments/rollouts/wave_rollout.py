@@ -148,7 +148,7 @@ class WaveRollout(RolloutState):
         if not self.waves.number:
             sizes = self.waves.sizes(self.devices - self.offline)
             self.waves.soak_s = self.plan.duration_s / len(sizes)
-        if trouble := self._central_trouble(item, passed_s) or self._worse():
+        if trouble := self._central_failure(item, passed_s) or self._worse():
             self._fail(trouble)
         elif not self.obstacle:
             self.waves.step(devices, passed_s, may_advance=self._has_traffic())
@@ -256,7 +256,7 @@ class WaveRollout(RolloutState):
             return DeviceHealth("pending", "it has not reported its metrics")
         return DeviceHealth("healthy")
 
-    def _central_trouble(self, item: ReplicaSet, passed_s: float) -> str:
+    def _central_failure(self, item: ReplicaSet, passed_s: float) -> str:
         """Return why a central part has failed; set ``obstacle`` if one is not ready."""
         self.obstacle = ""
         for copy in item.planned:
