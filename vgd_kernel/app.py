@@ -1,4 +1,4 @@
-"""The composition root: checks and starts flows, and assembles a server's `Platform`."""
+"""Wires the core and the features together: checks flows, starts runs, builds the `Platform`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""`Run`, a flow that runs in this process, with its options and `start`."""
+"""`Run`, a flow that runs in this process, with its options and `start`.
+
+It assembles the engine's parts, and has the methods to send to, redeploy, inspect and stop a flow.
+"""
 
 from __future__ import annotations
 

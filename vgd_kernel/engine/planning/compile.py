@@ -1,4 +1,4 @@
-"""Compiles a flow document into a plan: the nodes to run, their configs and their wires.
+"""Compiles a flow document into a plan (nodes, configs, wires), or patches an existing plan.
 
 Compilation is pure and starts nothing. Invalid nodes are left out of the plan and reported.
 """

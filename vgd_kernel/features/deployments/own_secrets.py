@@ -1,4 +1,4 @@
-"""Sends a server the secrets that were extracted from a flow when it was saved locally."""
+"""Sends a server the secrets that were moved from a flow file into the local secret store."""
 
 from __future__ import annotations
 

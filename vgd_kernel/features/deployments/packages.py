@@ -1,4 +1,4 @@
-"""Tracks and installs the npm packages that community nodes need on workers.
+"""Lists the npm packages that a flow's community nodes need, and installs them on workers.
 
 By default a partition waits for a worker that has its packages, and the reason names the missing
 ones. With ``bring_packages`` in its placement, the worker first installs them from npm, in the

@@ -1,4 +1,4 @@
-"""An in-memory LangGraph SQLite checkpointer and a store, both saved in the node's state.
+"""LangGraph's checkpointer (in-memory SQLite) and store, both persisted in the node's state.
 
 A file would be lost with a worker that dies. Instead, triggers record each written row in its
 thread's journal, from which another process rebuilds the database. The journal stores table and

@@ -1,4 +1,7 @@
-"""Attributes token usage and truncation to tool calls and chat turns, since messages lose both."""
+"""Adds token usage and truncation to the tool call or chat turn that a message belongs to.
+
+They are tracked here because a message can lose both on its way through the flow.
+"""
 
 from collections.abc import Mapping
 

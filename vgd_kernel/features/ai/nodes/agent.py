@@ -1,4 +1,4 @@
-"""The agent node: a language model that calls tools until it can answer."""
+"""The agent node and its loop: model requests, tool calls, approvals and loop detection."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Executes the placement state machine's decisions by sending commands to workers."""
+"""Runs the placement state machine: feeds it events, and executes its decisions on workers.
+
+Also opens and monitors the link to each worker, and finds out whether a lost worker has exited.
+"""
 
 from __future__ import annotations
 
