@@ -67,7 +67,7 @@ def _layout(model: type[BaseModel], form: Form, prefix: str, outer: tuple[type, 
 
 
 def with_implied_modes(layout: Layout, values: Values) -> dict[str, Any]:
-    """Return values with each missing mode that is the only one in which all of them apply."""
+    """Fill in each missing mode field for which only one value fits the fields that are set."""
     possible: dict[str, Sequence[Any]] = {}
     for key, condition in layout.conditions.items():
         if layout.is_written(key, values.get(key)):
@@ -92,7 +92,7 @@ def rows_of(layout: Layout, values: Values, path: str = "") -> Iterator[tuple[st
 
 
 def other_modes(layout: Layout, values: Values) -> dict[str, tuple[str, Any, Sequence[Any]]]:
-    """Return for each field that does not apply its mode, and the mode's value and options."""
+    """Map each inactive field to its mode field, that field's value and the values it needs."""
     unused = {}
     for key, condition in layout.conditions.items():
         for mode, allowed in condition.items():

@@ -60,7 +60,7 @@ IMMUTABLE = frozenset({str, int, float, bool, bytes, complex, type(None), _Undef
 
 
 def step_results(msgs: Iterable[Message]) -> Message:
-    """Return the keys in which a combination of messages passes on the results of earlier steps."""
+    """Merge the ``steps`` results and run IDs of several messages, for their combined message."""
     combined: Message = {}
     for msg in msgs:
         for key in ("steps", RUN_IDS) if RUN_IDS in msg else ():

@@ -54,7 +54,7 @@ class StepMemory(dict[str, tuple[str, dict[str, Any]]]):
 
 @dataclass(frozen=True, slots=True)
 class StepRun:
-    """The place of a notebook's run in a flow, which limits the earlier runs that it may reuse.
+    """A notebook run's position in a flow, which determines the earlier runs that it may reuse.
 
     Attributes:
         flow_run: The ID of the flow's run.

@@ -39,7 +39,7 @@ class Source(Protocol):
         """Return the records; None when the files are not there, which deletes nothing."""
 
     def reconcile(self, local: Records, merged: Records) -> Records:
-        """Return merged records made consistent; `PlatformError` when they cannot be."""
+        """Make the merged records consistent, or raise `PlatformError` if that is impossible."""
 
     def write(self, records: Records) -> None:
         """Replace the files."""

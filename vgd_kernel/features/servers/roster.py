@@ -105,7 +105,7 @@ class Roster:
         )
 
     def majority_knows(self, schema: int) -> bool:
-        """Return whether most servers could still lead after a migration to a version."""
+        """Return whether most servers support a schema version, and so could still lead with it."""
         statuses = self.all()
         return 2 * sum(status.schema >= schema for status in statuses) > len(statuses)
 

@@ -271,7 +271,7 @@ class _Routes:
         return self._predictors[name]
 
     async def _batcher_for(self, body: PredictRequest) -> Batcher:
-        """Return the version for a request; its model type is a kind, or the name of a model."""
+        """Return the batcher for a request, whose ``model_type`` is a model's kind or name."""
         name, kind = body.model, body.model_type
         if kind in self._predictors and name in ("", kind):
             name, kind = kind, ""

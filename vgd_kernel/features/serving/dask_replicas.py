@@ -146,7 +146,7 @@ class _Batch:
 
 @pickled_as(_ADDRESS)
 def _answer(batch: _Batch, content: bytes | None) -> tuple[str, Outputs | VgdError | None]:
-    """Return this worker's address and the outputs; None for them if it needs the file."""
+    """Run a batch; return the worker's address and the outputs, or None if it lacks the model."""
     from distributed import get_worker
 
     worker, version = get_worker().address, batch.version

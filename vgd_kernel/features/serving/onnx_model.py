@@ -61,7 +61,7 @@ class OnnxModel:
         return in_groups(self._run, rows, self._form)
 
     def _form(self, row: Any) -> Hashable:
-        """Return what rows must share to be read as one array exactly as each is read alone."""
+        """Return a key that is equal for rows that can share an array without changing type."""
         if isinstance(row, dict):
             return tuple(
                 (each.name, self._form(row[each.name]))

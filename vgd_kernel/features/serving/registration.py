@@ -1,4 +1,7 @@
-"""Validates a model file or Hugging Face name, and adds it to the registry."""
+"""Validates a model file or Hugging Face name, and adds it to the registry.
+
+It also embeds an ONNX model's external weight files, by editing its Protocol Buffers encoding.
+"""
 
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence

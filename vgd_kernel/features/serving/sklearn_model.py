@@ -1,4 +1,7 @@
-"""Serves scikit-learn estimators, loaded with skops, which builds only trusted types."""
+"""Saves and serves scikit-learn estimators with skops, which loads only trusted types.
+
+Input rows are converted to the columns, types and categories that the estimator was fitted on.
+"""
 
 import math
 import re
@@ -186,7 +189,7 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
 
 
 def _codes(estimator: Any, names: list[int]) -> dict[int, dict[object, object]]:
-    """Return, by input column, the fitted spelling of numbers and days, and None if fitted."""
+    """Map each column's numbers, dates and None to the categories that it was fitted on."""
     if getattr(estimator, "n_features_in_", len(names)) != len(names):
         return {}
     if hasattr(estimator, "steps"):  # an imputer passes the values on

@@ -104,7 +104,7 @@ def check_name(name: str) -> None:
 
 
 def shares(weights: Mapping[int, float]) -> Traffic:
-    """Return weights of versions as shares; a version with the weight 0 is left out.
+    """Normalize version weights to traffic shares, omitting versions with the weight 0.
 
     Raises:
         FlowError: A weight is negative or no number, or all are 0.

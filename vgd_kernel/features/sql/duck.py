@@ -207,7 +207,7 @@ class DuckDriver:
         return Fetched(columns, rows, declared=declared)
 
     def _mark_changed_times(self, text: str, values: Any, rows: Rows, declared: list[str]) -> None:
-        """Mark the columns whose times Python does not have; only their text in DuckDB shows it."""
+        """Mark columns with nanoseconds or infinite dates, which only DuckDB's text form shows."""
         for at, type in enumerate(declared):
             years = (getattr(row[at], "year", 0) for row in rows)
             suspects = {"NANOSECONDS": NANOSECONDS.pattern} if "_NS" in type else {}
@@ -219,7 +219,7 @@ class DuckDriver:
                     declared[at] = marker
 
     def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
-        """Convert what DuckDB would store as [a] for ["a"], or as the day in another time zone."""
+        """Convert parameters that DuckDB would alter: ["a"] to [a], or a date to another zone's."""
         keys, converted = list(statement.keys), list(map(list, rows))
         for row in () if statement.is_query else converted:
             for at, value in enumerate(row):
@@ -308,7 +308,7 @@ class DuckDriver:
         return warnings
 
     def _changes(self, name: str, type: str, query: str, *values: Any) -> list[str]:
-        """Warn unless the nested values of a query come back equal from a stored type."""
+        """Return a warning if casting a query's nested values to a column type changes them."""
         if type in ("", "JSON", "VARCHAR") or (NUMERIC.match(type) and type.endswith("[]")):
             return []  # `losses` checks numbers, and allows for binary noise
         cells, run = f"FROM ({query}) cells(cell) SELECT", self._connection.execute
@@ -321,7 +321,7 @@ class DuckDriver:
         return [_CONVERTED.format(name, type, own)]
 
     def _nested_changes(self, statement: Statement, values: Sequence[Any]) -> Iterator[str]:
-        """Yield `_changes` for the columns and placeholders that a statement has stored."""
+        """Yield `_changes` warnings for the columns and parameters that a statement stored."""
         for at, value in enumerate(values):
             if isinstance(value, list | tuple | dict):
                 type, name = self._targets(statement).get(f"${at}", ""), str(statement.keys[at])

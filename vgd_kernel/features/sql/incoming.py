@@ -127,7 +127,7 @@ def folded(name: str) -> str:
 
 
 def clock_duration(value: timedelta) -> str:
-    """Return a duration as servers read elapsed time: -30:00:00."""
+    """Format a duration in the notation that database servers accept, such as -30:00:00."""
     hours, rest = divmod(abs(value), timedelta(hours=1))
     clock = f"{hours}:{rest.seconds // 60:02}:{rest.seconds % 60:02}.{rest.microseconds:06}"
     return "-" * (value.days < 0) + clock.removesuffix(".000000")
@@ -230,7 +230,7 @@ def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:
 
 
 def _objects(table: Any, column: str) -> list[Any]:
-    """Return a column if it has Python objects. Arrow would give each the keys of all others."""
+    """Return a column's Python objects, bypassing Arrow, which gives all dicts the same keys."""
     cells: Iterable[Any] = ()
     if isinstance(table, list):
         cells = (row.get(column) for row in table)

@@ -109,7 +109,7 @@ class Database:
         return next(refused, reach.unguarded)
 
     def server_reach(self) -> Reach:
-        """Return the host of a server; other URLs than plain ones may lead anywhere."""
+        """Return the server's host for the sandbox check; only plain PostgreSQL URLs reveal it."""
         match = _PLAIN_POSTGRESQL.fullmatch(self.url)
         if match is None:
             form = "postgresql://USER:PASSWORD@HOST:PORT/NAME?sslmode=MODE"

@@ -1,4 +1,4 @@
-"""Binds parameters so that PostgreSQL can infer their types, as the other engines do.
+"""Binds PostgreSQL parameters so that it infers their types, and normalizes the sign of durations.
 
 Strings, NULL and most lists are sent without a type. A name that occurs twice may need two types,
 or one parameter, as in ``GROUP BY``. ``:name IS NULL`` implies no type, and a list may be an array
@@ -123,7 +123,7 @@ def takes_json(cursor: Any, statement: Statement, at: int) -> bool:
 
 
 def _oids(values: Sequence[Any]) -> Iterator[tuple[int, ...]]:
-    """Yield no types, which suits all rows; then those of scalars; then those of lists too."""
+    """Yield parameter types to try: none (valid for any row), then scalars', then lists' too."""
     yield (_UNKNOWN,) * len(values)
     from psycopg.adapt import PyFormat, Transformer
 

@@ -1,4 +1,7 @@
-"""The driver for database servers, based on SQLAlchemy."""
+"""The SQLAlchemy driver for database servers, such as PostgreSQL, MySQL and SQL Server.
+
+It also detects the column types and strings that a server treats differently from other databases.
+"""
 
 from __future__ import annotations
 
@@ -331,7 +334,7 @@ class ServerDriver:
     def _names(
         self, names: list[str], statement: Statement, warnings: set[str], raw: Any = None
     ) -> list[str]:
-        """Return the names of a result; an incoming column gets its capitals back.
+        """Return a result's column names, restoring the case of those from input tables.
 
         An alias stays in PostgreSQL's lowercase, because flows read that name.
         """
@@ -611,7 +614,7 @@ def _compiled(text: str, dialect: Any) -> str:
 
 
 def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, Any]) -> str:
-    """Return a column's type, with all that decides which value it stores."""
+    """Return a column's type name, with the details that affect stored values."""
     type = column["type"]
     if hasattr(type, "data_type") and type.name in domains:
         return domains[type.name].upper()
@@ -669,7 +672,7 @@ def _bound(value: Any, dialect: str) -> Any:
 
 
 def odd_type(result: Any, at: int) -> str:
-    """Return a column's `Fetched.declared`: how psycopg alters its values, or a plain type."""
+    """Return a psycopg column's `Fetched.declared`: its type, or a marker of altered values."""
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
     if oid == _NUMERIC and result.ftable(at):  # it is stored, so it is no quotient

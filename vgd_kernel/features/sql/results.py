@@ -298,7 +298,7 @@ def restored(cells: list[Any], declared: str) -> list[Any]:
 
 
 def _typed_if_empty(cells: Any, declared: str, database: Database) -> Any:
-    """Return a column without values in its declared type, as on the days when it has some."""
+    """Give an all-NULL column its declared type, so that the type does not depend on the data."""
     import pyarrow
 
     kind = next((kind for start, kind in _EMPTY.items() if re.match(start, declared.upper())), "")

@@ -70,7 +70,7 @@ class Driver(Protocol):
         """Open the database."""
 
     def seal(self) -> None:
-        """Refuse changes from now on; the setup of a database in memory comes before."""
+        """Make the database read-only; called after the setup of an in-memory database."""
 
     def begin(self, *, only_reads: bool) -> None:
         """Begin a transaction."""
@@ -89,7 +89,7 @@ class Driver(Protocol):
         """
 
     def stored_name(self, name: str) -> str:
-        """Return the name that reaches the table or view with this name in any case, or ""."""
+        """Look up a table or view, ignoring case; return the name to use in SQL, or ""."""
 
     def load(self, table: Incoming) -> None:
         """Make a table readable by its name, until `unload` or a rollback."""

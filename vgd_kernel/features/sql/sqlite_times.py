@@ -1,7 +1,7 @@
 """Rewrites SQLite statements so that dates and times, stored as text, act as in other databases.
 
-How a time is spelled never matters. A statement stores it as its column spells times, and compares
-with a collation where spellings differ. Only there, because no index can then be used.
+Results never depend on a time's format (its *spelling*). A statement stores times in their column's
+format. It compares with a collation only where formats differ, because that prevents index use.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ _ENDS = (",", "from", "where", "returning", "on", "")
 
 
 class Column(NamedTuple):
-    """A column of a statement's table; ``time`` is a stored one, "" if unknown, None if no time."""
+    """A table column; ``time`` is a sample time, "" if unknown, or None if it holds no times."""
 
     schema: str
     table: str
@@ -75,7 +75,7 @@ def compare_times(first: str, second: str) -> int:
 
 
 def spelling(value: Any) -> str:
-    """Return the same text for times that compare rightly as text; "?" for those that never do."""
+    """Return a time's format. Times of one format compare correctly as text, except for "?"."""
     if not (time := isinstance(value, str) and ISO_TIME.fullmatch(value)):
         return ""
     clock = re.sub(r"\.(?!0+$)\d{6}$", "", time[3]) if time[2] == "T" else time[3]
@@ -144,7 +144,7 @@ class Rewriter:
             yield at + 1, (at := self._find(at + 1, *_ENDS))
 
     def _join(self, at: int) -> range:
-        """Let ``a = b`` find each spelling of the other, by index too. Return its positions."""
+        """Rewrite ``a = b`` to match across time formats, using indexes; return its token range."""
         is_start = self._words[at - 1] in ("on", "and", "or", "where")
         match = _JOIN.match(" ".join(self._words[at : at + 9])) if is_start else None
         names = {unquoted(match[2]), unquoted(match[4])} if match else set()
@@ -173,7 +173,7 @@ class Rewriter:
                 self.names.add(unquoted(word))
 
     def _compare(self, values: Sequence[Any]) -> None:
-        """Collate the values and the columns that are compared with another spelling."""
+        """Add the collation to values and columns that are compared with another time format."""
         words, remaining = self._words, iter(values)
         names, targets = {x.name.lower() for x in self._times}, dict(self._assignments())
         joined = {at for first in range(len(words) if names else 0) for at in self._join(first)}
@@ -246,7 +246,7 @@ class Rewriter:
             self._wrap(at, f"WITH {', '.join(shadows)} ", 0, "")
 
     def _store(self) -> None:
-        """Pass what ``INSERT`` and ``UPDATE`` store through the spelling of its column."""
+        """Convert the times that ``INSERT`` and ``UPDATE`` store to their column's format."""
         words, verb = [*self._words, "", "", ""], self._find(0, "into", "update")
         at = verb + 1 + 2 * (words[verb + 1] == "or")
         at += 2 * (words[at + 1 : at + 2] == ["."])

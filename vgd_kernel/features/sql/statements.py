@@ -448,7 +448,7 @@ def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
 def inserted_names(
     sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield each column or placeholder that is stored as it is, with the type that stores it."""
+    """Yield each column or placeholder that is stored unchanged, with its target column's type."""
     words = _words(sql, dialect)
     for at in (at for at, word in enumerate(words[:-3]) if word in ("into", "update")):
         types, rest = tables.get(unquoted(words[at + 1]), {}), words[at + 2 :]

@@ -1,6 +1,7 @@
-"""Fits times and decimals to the columns that SQLite already has. Exported scripts get a copy.
+"""Converts times to the format of an existing SQLite column, and checks that decimals fit floats.
 
 SQLite compares times as text, so a second format would defeat unique keys, groups and sorting.
+These functions are also copied into exported scripts.
 """
 
 from __future__ import annotations

@@ -85,7 +85,7 @@ async def from_index(version: str, cache: Cache) -> Release:
 
 
 async def lock_for(release: Release, needs: Mapping[str, Sequence[str]], cache: Cache) -> Lock:
-    """Lock a release with what a device lacks for it (`upgrader.find_needs`).
+    """Lock a release and the dependencies that a device lacks (`upgrader.find_needs`).
 
     Raises:
         PackageError: There is no solution, or the uploaded wheel is gone.

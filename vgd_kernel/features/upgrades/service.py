@@ -154,7 +154,7 @@ class Driver:
                 await cancel_and_wait(delivery, ignore_errors=True)
 
     def _retry(self, flows: Iterable[str]) -> None:
-        """Start the replicas again that have failed under a version that was rolled back."""
+        """Restart the replicas that failed under a version that was rolled back."""
         for copy in map(self._controller.machine.copy, flows):
             if copy is not None and copy.phase == "failed":
                 self._controller.post(Restart(copy.id))

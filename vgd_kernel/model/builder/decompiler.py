@@ -1,4 +1,4 @@
-"""Reads stored values back as ``msg`` expressions, so that generated code shows those.
+"""Converts stored JSONata and typed inputs back to ``msg`` expressions, for generated code.
 
 JSONata is not parsed, but matched against the text that each operation writes. A result is used
 only if it is stored as exactly the same text again.
@@ -79,7 +79,7 @@ def _templates() -> list[tuple[list[str], _Operation]]:
 
 
 def _membership(value: Any, items: list[Any]) -> Any:
-    """Return ``==`` or ``is_in`` without the other spellings that they add to their values."""
+    """Rebuild ``==`` or ``is_in``, dropping the equivalent values that they add, as "5" for 5."""
     for count in range(1, len(items)):
         if value._equal_values(items[:count]) == items:
             return value == items[0] if count == 1 else value.is_in(items[:count])

@@ -29,7 +29,7 @@ def first_tab(entries: Entries) -> str | None:
 
 
 def start_behind(sources: Sequence[Mapping[str, Any]]) -> tuple[float, float]:
-    """Return where the search for a position begins: right of the nodes that send to it."""
+    """Return the first position to try for a new node, to the right of its senders."""
     placed = [source for source in sources if is_placed(source)]
     if not placed:
         return FIRST_X, FIRST_Y

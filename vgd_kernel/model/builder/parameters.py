@@ -433,7 +433,7 @@ def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[
 
 
 def _type_choice(value: Any, info: FieldInfo) -> Any:
-    """Return a Python type, such as ``float``, as the choice that a field has for it."""
+    """Convert a Python type, such as ``float``, to the field's matching choice."""
     names = _TYPE_NAMES.get(value, ()) if isinstance(value, type) else ()
     return next((name for name in names if literal(name) in annotation_of(info.annotation)), value)
 

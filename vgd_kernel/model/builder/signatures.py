@@ -379,7 +379,7 @@ class Signature:
         return self._completed(arguments, target)
 
     def simplified(self, entry: Entry, built: Fields) -> Entry:
-        """Return an entry that means the same, and that arguments give without ``raw`` or ``omit``.
+        """Return an equivalent entry that a call can build without ``raw`` or ``omit``.
 
         Missing fields get their defaults, and so do those that have no effect in the node's mode.
         Rows get the keys that their parameter writes, and formulas and numbers get its spelling.
@@ -444,7 +444,7 @@ class Signature:
         return entry
 
     def _if_equivalent(self, entry: Entry, fields: Fields) -> Entry | None:
-        """Return an entry with other fields if the node is the same with them."""
+        """Return the entry with these fields set, or None if that would change the node."""
         changed = {**entry, **fields}
         with suppress(FlowError):
             return changed if not fields or self.cls.load(entry) == self.cls.load(changed) else None

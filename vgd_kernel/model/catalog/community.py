@@ -46,7 +46,7 @@ class PackageOrigin:
 
 @dataclass(frozen=True, slots=True)
 class NodeRedDemand:
-    """A service of runs whose settings need Node-RED's runtime for some core nodes.
+    """A run service that is present if the settings need Node-RED's runtime for some core nodes.
 
     Attributes:
         reason: Returns a sentence that says why a node's tab must run there, or an empty string.
@@ -57,7 +57,7 @@ class NodeRedDemand:
 
 @dataclass(frozen=True, slots=True)
 class NodeRedRuntime:
-    """A service of runs that give Node-RED the functions whose result may differ in Python.
+    """A run service that sends functions to Node-RED if their result may differ in Python.
 
     Attributes:
         obstacle: Returns a sentence that says why its runtime cannot be used, or an empty string.
@@ -67,12 +67,12 @@ class NodeRedRuntime:
 
 
 class EndsWhenIdle:
-    """A service of runs such as jobs, whose host must also notice work that no node reports."""
+    """Marks a run that ends when idle, such as a job; its host must detect unreported work."""
 
 
 @dataclass(frozen=True, slots=True)
 class StandingPackages:
-    """A service of runs that load packages even if no node uses them, as Node-RED does.
+    """A run service that lists packages to load even if no node uses them, as Node-RED does.
 
     Attributes:
         names: Returns their present names.

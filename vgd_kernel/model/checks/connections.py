@@ -1,4 +1,7 @@
-"""Checks how nodes are connected: types on wires, links, config nodes, tools, loops and steps."""
+"""Checks how nodes are connected: types on wires, links, config nodes, tools, loops and steps.
+
+It also finds a node's senders and receivers through links and subflows.
+"""
 
 from collections import Counter
 from collections.abc import Collection, Iterable, Iterator, Mapping

@@ -82,7 +82,7 @@ def orders_inputs(cls: type[Node]) -> bool:
 
 
 def check_input_orders(view: View) -> Iterator[Problem]:
-    """Yield a warning for each ``order`` that lists something else in place of an input."""
+    """Yield a warning for each ``order`` that omits an input and lists an unrelated entry."""
     for entry in view.running():
         id, order = entry["id"], entry.get("order")
         if not (isinstance(order, list) and id in view.configs):

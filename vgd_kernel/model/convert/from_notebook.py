@@ -270,7 +270,7 @@ def _entries(
 
 
 def _code(unit: _Unit, units: Sequence[_Unit], everything: Iterable[str], *, joined: bool) -> str:
-    """Return the code of a node: variables in, the cells between two marks, variables out."""
+    """Return a node's code, which reads its variables, runs the marked cells and sends results."""
     lines = []
     for each in everything:  # not allowed in a function, which this code becomes
         module = each.split()[1]

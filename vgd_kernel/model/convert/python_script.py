@@ -78,7 +78,7 @@ class _Step:
 
 
 class _Script:
-    """Follows the entries in their order, and knows what the code so far has built."""
+    """Builds the script entry by entry, tracking what the generated code has created so far."""
 
     def __init__(self, entries: list[Entry], name: str, registry: Registry) -> None:
         self._name, self._registry = name, registry

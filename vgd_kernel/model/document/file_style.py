@@ -145,7 +145,7 @@ def _text(entry: Entry) -> str:
 
 
 def _shared(value: Any) -> Any:
-    """Return a value as a shared document holds it."""
+    """Return a value as a shared (Yjs) document holds it: very large integers become floats."""
     if isinstance(value, int) and abs(value) >= _EXACT:
         return float(value)
     if isinstance(value, dict):

@@ -54,7 +54,7 @@ class StepReports(Protocol):
     """The object that a graph's start node shares with the hidden nodes after its steps."""
 
     def report(self, step: str, port: int, msg: Message) -> None:
-        """Take a message that a step has sent, or is `DONE` with."""
+        """Receive a message that a step has sent, or has finished with if the port is `DONE`."""
 
 
 def cut_graphs(flow: Expanded, registry: Registry | None = None) -> Expanded:

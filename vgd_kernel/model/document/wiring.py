@@ -63,7 +63,7 @@ def in_input_order(
 def listed_places(
     senders: Sequence[str], entries: Mapping[str, Mapping[str, Any]], order: Sequence[Any]
 ) -> dict[str, int]:
-    """Return the index in an ``order`` of each sender that it covers.
+    """Map each sender to its index in a node's ``order`` field, where it has one.
 
     A listed node that is no sender stands for the unlisted senders that follow it, so that a step
     which is added to the end of a branch keeps that branch's place.

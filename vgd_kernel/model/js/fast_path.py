@@ -26,7 +26,7 @@ from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Obje
 
 
 class Difference(NamedTuple):
-    """What a function does, and what the Python engine would make of it."""
+    """The construct in a function that may behave differently in Python, and its effect."""
 
     cause: str
     effect: str
@@ -85,7 +85,7 @@ _MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|I
 
 
 class _Use(NamedTuple):
-    """What nodes may do with the objects in places: `PART` for the messages, or context keys.
+    """The ways in which nodes may use objects in each *place*: messages (`PART`) or context keys.
 
     Attributes:
         links: Pairs of places that may get the same object.
@@ -165,7 +165,7 @@ def _is_exact(entry: Entry) -> bool:
 
 
 def _without_formulas(fields: Any) -> Any:
-    """Return a node or rule without the types of the JSONata expressions that are exact."""
+    """Return a node or rule without the type fields of JSONata that Python evaluates exactly."""
     if not isinstance(fields, Mapping):
         return fields
     return {
@@ -210,7 +210,7 @@ def _reached_by_functions(entries: Collection[Entry]) -> set[str]:
 
 
 def _shared_places(use: _Use) -> Objects:
-    """Return the places in which a copy could be told from the original."""
+    """Return the places in which copying an object instead of sharing it would be observable."""
     scalars = SCALAR if KEY in use.filled else use.stored - use.filled - use.changed - {KEY}
     links = [link for link in use.links if scalars.isdisjoint(link)]
     saved = (use.changed | use.inspected) - use.filled - scalars - {PART}  # by other code

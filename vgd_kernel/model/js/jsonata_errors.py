@@ -248,7 +248,7 @@ def locate_error(message: str, text: str, evaluate: Try) -> JsonataError:
 
 
 def _without_parts(expression: str) -> str:
-    """Return an expression without the parts that did not fail."""
+    """Replace the subexpressions that did not fail with ``_``."""
     for part in reversed(parts(expression)):
         expression = expression.replace(part, "_")
     return expression

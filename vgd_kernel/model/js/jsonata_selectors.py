@@ -322,7 +322,7 @@ class Formula:
 
 
 def _plain(value: Any) -> Any:
-    """Return a scalar as a `Term` does."""
+    """Normalize a scalar to the form that a `Term` returns, or raise `_UnusualError`."""
     kind = type(value)
     if kind is int or (isinstance(value, float) and math.isfinite(value)):
         return float(value)

@@ -247,7 +247,7 @@ class ErrorValue(dict[str, Any]):
 
 
 def overwrite(copy: Any, current: Any) -> Any:
-    """Return an object's current value; in its earlier copy, if that is mutable."""
+    """Update a dict or list copy in place and return it; for other types, return ``current``."""
     if type(copy) is not type(current) or not isinstance(copy, (dict, list)):
         return current
     copy.clear()

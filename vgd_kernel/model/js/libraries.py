@@ -138,7 +138,7 @@ def yaml_reader(ctx: Context) -> Callable[[str], Any]:
 
 
 def _untagged(value: Any, containers: list[Any]) -> Any:
-    """Return the value of a scalar or of ``[kind, content]``; aliases count the containers."""
+    """Decode a scalar or a ``[kind, content]`` pair; an alias is an index into ``containers``."""
     if not isinstance(value, list):
         return value
     kind, content = value

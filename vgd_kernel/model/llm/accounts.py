@@ -8,7 +8,7 @@ from weakref import WeakValueDictionary
 
 @dataclass
 class Account:
-    """Receives each request's usage, and notes whether an answer on the way was cut off."""
+    """Receives the usage of each model request, and records whether any answer was truncated."""
 
     add: Callable[[Any], None] = lambda usage: None
     is_truncated: bool = False

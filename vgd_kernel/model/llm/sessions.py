@@ -78,7 +78,7 @@ class Sessions:
     """The conversations of one node by session ID. A session with an empty ID is not stored."""
 
     def __init__(self, ctx: Context, max_exchanges: int) -> None:
-        """Take how many exchanges a session remembers, and offer ``sessions`` and ``forget``."""
+        """Set the history length, and register the ``sessions`` and ``forget`` queries."""
         self._ctx = ctx
         self._max_exchanges = max_exchanges
         self._locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
@@ -97,7 +97,7 @@ class Sessions:
         return History(record["exchanges"][-self._max_exchanges :], record["untrusted"])
 
     def recall(self, msg: Message) -> History:
-        """Return what a message's session remembers, and what ``msg.history`` has after that.
+        """Return a session's stored history, followed by the newer turns in ``msg.history``.
 
         Raises:
             FlowError: ``msg.history`` is not a list of the user's and the assistant's texts.
@@ -162,7 +162,7 @@ class Sessions:
 
 
 def exchanges_of(history: Any) -> list[list[Turn]]:
-    """Return turns that a message brings, each question with what follows it."""
+    """Group ``msg.history`` into exchanges, each a user turn and the replies that follow it."""
     exchanges: list[list[Turn]] = []
     for turn in history if isinstance(history, list) else [None]:
         match turn:

@@ -251,7 +251,7 @@ _PASSED = "_passed"
 
 
 def listed_names(msg: Mapping[str, Any], own: Iterable[str]) -> list[str]:
-    """Return the names that an agent lists, after those of the agents whose tool it is."""
+    """Return the property names that the calling agents pass on, followed by this agent's own."""
     return list(dict.fromkeys((*_passed(msg).get("names", ()), *own)))
 
 
@@ -297,7 +297,7 @@ def parameters_among(schema: Mapping[str, Any], names: Iterable[str]) -> dict[st
 def with_supplied(
     arguments: Mapping[str, Any], supplied: Mapping[str, bool], properties: Mapping[str, Any]
 ) -> dict[str, Any]:
-    """Return arguments in which the parameters of `parameters_among` come only from properties.
+    """Return the arguments, with the ``supplied`` ones taken only from message properties.
 
     Raises:
         CallError: A required one is not among the properties.

@@ -157,7 +157,7 @@ def _links(parts: Sequence[ast.AST]) -> Iterator[tuple[set[str], ast.expr]]:
 
 
 def _objects(value: ast.expr) -> list[str]:
-    """Return the variable or function that an expression gives, or those that it lists."""
+    """Return the variable or function names in an expression, or in the items of a collection."""
     return [ast.unparse(each).partition("(")[0] for each in getattr(value, "elts", [value])]
 
 

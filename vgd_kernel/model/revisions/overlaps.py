@@ -1,7 +1,7 @@
-"""Separates the nodes that the two sides of a merge have put in the same place.
+"""Moves apart nodes that overlap on the canvas after a merge of two versions of a flow.
 
-Their row moves below ours. Lower rows move with it, because some nodes read their inputs from top
-to bottom, and a group around it grows. What one side alone has arranged stays as it is.
+The row of the other side's node moves below ours. Lower rows move with it, because some nodes read
+their inputs from top to bottom, and a group around it grows. Overlaps within one side are kept.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Side = Iterable[Mapping[str, Any]]
 
 
 def separated(merged: Side, ours: Side, theirs: Side) -> list[Entry]:
-    """Return the merged entries, in which no node that they placed hides one that we placed."""
+    """Return the merged entries, with the other side's nodes moved so that none covers ours."""
     entries = [dict(entry) for entry in merged]
     placed = [entry for entry in entries if is_placed(entry)]
 

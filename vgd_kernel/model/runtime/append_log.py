@@ -120,7 +120,7 @@ def add_warning(folder: Path, text: str) -> None:
 
 
 def joined_warnings(lines: str) -> str:
-    """Return warnings as one line. A line that several of them share follows the last one."""
+    """Join warning lines into one, keeping only the last occurrence of each."""
     return " ".join(reversed(dict.fromkeys(reversed(lines.splitlines()))))
 
 

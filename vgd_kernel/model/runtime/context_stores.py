@@ -36,7 +36,7 @@ class ContextBackend(Protocol):
 
     @property
     def refresh(self) -> Callable[[ScopeId], None] | None:
-        """See the attributes."""
+        """Updates a scope of `values` before use; None if there are no other writers."""
 
     def changed(self, scope: ScopeId, key: Any) -> None:
         """Record that the run set or deleted a top-level key of a scope."""
@@ -64,7 +64,7 @@ class Mirror(Protocol):
         """Fetch what engines have changed in one top-level value, or in all of them."""
 
     def exact(self, key: Any, copy: Any) -> Any:
-        """Return an engine's version of a value if the store's copy lacks something of it."""
+        """Return an engine's version of a value if the store's copy has lost information."""
 
     def expose(self) -> None:
         """Synchronize, and expect that top-level values are replaced without notice."""

@@ -134,7 +134,7 @@ class Policy:
         return not self.confined or any(_covers(rule, type_name) for rule in rules)
 
     def visible(self, variables: Mapping[str, str]) -> dict[str, str]:
-        """Return the environment variables that the flow may see. The due time always is."""
+        """Return the environment variables that the flow may see, always including the due time."""
         rules = (*self.variables, DUE_TIME_VARIABLE)
         return {
             name: value

@@ -125,7 +125,7 @@ def is_allowed(node: Node, policy: Policy) -> bool:
 def refusals(
     node: Node, policy: Policy, service: FindService | None = None
 ) -> Iterator[tuple[str, str, SandboxError]]:
-    """Yield each grant that a node lacks to start: its kind, its value and the error.
+    """Yield (kind, value, error) for each permission that a node needs to start but lacks.
 
     Args:
         service: Finds the node's services. Without a guard, only type names are checked.

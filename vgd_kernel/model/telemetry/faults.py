@@ -51,7 +51,7 @@ class Fault:
 
     @classmethod
     def from_json(cls, data: Mapping[str, Any]) -> Self:
-        """Return a fault of `to_json`, which has the node's label only in its text."""
+        """Parse the result of `to_json`, recovering the node's label from its text."""
         label = str(data.get("text", "")).removeprefix('Node "').partition('" ')[0]
         about = data["node"], data["type"], data["name"], data["kind"], data["cause"]
         return cls(*about, label=data["name"] or label)

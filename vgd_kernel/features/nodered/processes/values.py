@@ -28,7 +28,7 @@ Value = list[Any]
 
 
 def owners_of(flow: Expanded) -> dict[str, str]:
-    """Return for each node and each scope the tab that it belongs to, or its own config node."""
+    """Map each node and context scope to its tab; a config node on no tab owns itself."""
     owners = {}
     for id, container in flow.containers.items():
         while container.parent in flow.containers:
@@ -67,7 +67,7 @@ def _left_behind(key: Key, error: ValueError) -> None:
 
 
 def take(contexts: Contexts, scopes: Container[str]) -> list[Value]:
-    """Return the values of some scopes and nodes."""
+    """Return the encoded context values and node states of the given scopes and nodes."""
     tables, values = _tables(contexts), []
     for key in _keys(tables):
         if key[1] in scopes:
@@ -132,7 +132,7 @@ class Changes:
         self._digests.update({(name, scope, key): hash(data) for name, scope, key, data in values})
 
     def look(self, *, whole: bool = False) -> list[Value]:
-        """Return the changes since the last call; ``whole`` also compares what no node has used."""
+        """Return the changes since the last call; ``whole`` also checks keys that no node used."""
         tables, keys = _tables(self._contexts), self._marked
         self._marked = {}
         keys |= dict.fromkeys(_keys(tables if whole else {STATES: tables[STATES]}))

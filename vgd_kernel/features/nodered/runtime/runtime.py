@@ -277,7 +277,7 @@ class Runtime:
     def _save(
         self, secrets: CredentialSet, entries: list[Entry], references: Container[str] | None
     ) -> None:
-        """Save what changed of the credentials, and the flows."""
+        """Save the flows, and the credentials if they have changed."""
         if secrets.dirty:
             self.vault.save(secrets.values)
             secrets.dirty = False

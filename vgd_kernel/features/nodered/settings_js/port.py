@@ -91,7 +91,7 @@ class PortSettings:
             await self._nodejs.close()
 
     def _reserve_for_node_red(self, server: FlowHttpServer) -> None:
-        """Keep Python nodes from serving what only Node-RED's own nodes can guard."""
+        """Refuse routes of Python nodes if a security setting applies only to Node-RED's nodes."""
         for kind, name in (
             ("http", "httpNodeMiddleware"),
             ("websocket", "webSocketNodeVerifyClient"),
@@ -214,7 +214,7 @@ def _with_options(folder: StaticFolder, options: dict[str, Any]) -> StaticFolder
 
 
 def _sparing_sockets_of_flows(server: FlowHttpServer, guard: Layer) -> Layer:
-    """Return a guard of the admin root that lets WebSockets of flows pass, as in Node-RED."""
+    """Wrap the admin root's middleware so that the flows' WebSockets bypass it, as in Node-RED."""
 
     async def layer(scope: Any, receive: Receive, send: Send, proceed: AsgiApp) -> None:
         if scope["type"] == "http" or server.routes.is_mounted_socket(scope):

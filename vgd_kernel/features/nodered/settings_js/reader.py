@@ -1,7 +1,7 @@
-"""Reads ``settings.js``.
+"""Evaluates Node-RED's ``settings.js``, and gives access to its values.
 
 The file is a program, so Node.js runs it, as Node-RED would. Where that fails, its text is searched
-for the names of guards instead.
+for the names of security settings (*guards*) instead.
 """
 
 from __future__ import annotations
@@ -91,7 +91,7 @@ class SettingsJs:
         return next((value for value in values if value or value == {}), None)
 
     def statics(self) -> list[dict[str, Any]]:
-        """Return the entries of ``httpStatic``, with their ``index`` and their whole ``root``."""
+        """Return the ``httpStatic`` entries, each with its ``index`` and its full URL ``root``."""
         entries = [
             {"path": e} if isinstance(e, str) else e for e in as_list(self.get("httpStatic"))
         ]
@@ -192,7 +192,7 @@ def evaluate(file: Path, node: str, environment: Mapping[str, str]) -> SettingsJ
 
 
 def _search(file: Path, guards: tuple[str, ...]) -> list[str]:
-    """Return the guards that the text may set."""
+    """Return the security settings that the file may set, by searching its text."""
     try:
         data = file.read_bytes()
     except OSError:

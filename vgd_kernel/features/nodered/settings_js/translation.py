@@ -45,7 +45,7 @@ def cors_needs_nodejs(options: Any) -> bool:
 
 
 def cors_table(options: Any) -> dict[str, Any] | None:
-    """Return options of the package ``cors`` as VGD's; None if they are off or need Node.js.
+    """Convert options of the npm package ``cors``; None if they are off or need Node.js.
 
     >>> cors_table({"origin": ["https://a.org", {"$pattern": "b$"}], "maxAge": 5})
     {'origin': ['https://a.org', '/b$/'], 'max_age_s': 5}
@@ -104,7 +104,7 @@ _PLAIN: dict[str, tuple[str, str, Callable[[Any], Any]]] = {
 
 
 def apply_settings_js(js: SettingsJs, settings: Settings) -> Settings:
-    """Return the settings with the file's, set its variables, and log what does not apply.
+    """Merge the file into the settings, set its variables, and log the unsupported settings.
 
     Raises:
         GuardError: A guard cannot be applied.
@@ -137,7 +137,7 @@ def apply_settings_js(js: SettingsJs, settings: Settings) -> Settings:
 def _changes(
     js: SettingsJs, settings: Settings, skipped: list[str]
 ) -> Iterator[tuple[str, str, str, Any]]:
-    """Yield the name in the file, then the table, name and value in VGD's settings."""
+    """Yield each setting's name in the file, and its table, key and value in VGD's settings."""
     for name, (table, key, convert) in _PLAIN.items():
         try:
             if js.get(name) is not None:

@@ -151,7 +151,7 @@ class Attempts:
                 self._record(part, _MARK)
 
     def _has(self, change: str, table: str, *, by_other: bool = False) -> bool:
-        """Return whether a node has made this change to a table in this attempt."""
+        """Return whether any node has made this kind of change to a table in this attempt."""
         key = self._store, f"{change}:{table}"
         nodes = {node for node, *rest in self._log.latest if tuple(rest) == key}
         return bool(nodes - {self._ctx.id} if by_other else nodes)

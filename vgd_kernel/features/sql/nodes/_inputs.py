@@ -1,4 +1,7 @@
-"""Prepares an sql node's input tables: matches named tables, and converts numeric text."""
+"""Prepares an sql node's input tables: collects named tables, and adjusts column types.
+
+Text that the SQL uses as numbers is converted, and empty columns get their stored types.
+"""
 
 from __future__ import annotations
 
@@ -116,7 +119,7 @@ class InputTables:
         return name
 
     def _inherited_name(self, sender: str) -> str:
-        """Return the name of the input table that a sender continues, if that is unambiguous."""
+        """Return the name of the input table upstream of a sender, or "" if it is ambiguous."""
         nodes = platform(self._ctx).upstream()
 
         def nearest(start: str) -> set[str]:

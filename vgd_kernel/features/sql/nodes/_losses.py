@@ -94,7 +94,7 @@ def losses(
 
 
 def _cells(column: Any, type: str) -> Iterator[Any]:
-    """Yield the first cells, and of the others one for each shape of their text."""
+    """Yield the cells to check: the first rows, then one sample of each text pattern."""
     yield from islice(column, CHECKED_ROWS)
     if len(column) <= CHECKED_ROWS:
         return

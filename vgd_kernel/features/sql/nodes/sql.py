@@ -592,12 +592,12 @@ class WriteIds:
 
     @property
     def may_get_copies(self) -> bool:
-        """Whether it cannot tell a copy of a message from a second delivery."""
+        """Whether a cloned message could be mistaken for a redelivery."""
         return self._is_deployed and self._has_merge
 
     @cached_property
     def has_fork(self) -> bool:
-        """Whether an output leads to the node by several wires, so that copies are the rule."""
+        """Whether an upstream output has several wires to the node, so that clones are normal."""
         upstream = self._ctx.upstream()
         ports = [(id, port) for id, x in upstream.items() for port, to in x.wires if to in upstream]
         return len(set(ports)) < len(ports)
@@ -932,7 +932,10 @@ _SHARED_THREADS = (
 
 
 def _may_mix_folders(database: str, folder: Path, paths: Iterable[tuple[str, object]]) -> bool:
-    """Return whether paths may depend on who opened a database; its threads keep their folder."""
+    """Return whether relative paths may resolve in the folder of the database's first opener.
+
+    The database's threads keep the working directory that they started with.
+    """
     if (folder / database).resolve().is_relative_to(folder.resolve()):
         return False
     relative_file = r"(?i)(?!(\w+:)?[/\\]).*\.(parquet|[ct]sv|jsonl?|xlsx|gz)"

@@ -102,7 +102,7 @@ class LastMessages:
         return list(self._by_node.get(node, {}).values())
 
     def _take(self, node: str, wires: int, msg: Message) -> None:
-        """Record a message; topic and columns distinguish those of different wires."""
+        """Record the last message of each wire, identifying wires by topic and columns."""
         payload: Any = msg.get("payload")
         if is_deferred(payload):
             return  # its sender has a preview

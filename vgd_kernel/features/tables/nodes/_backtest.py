@@ -121,7 +121,7 @@ class Backtest:
             pending.append([time_s + self.ahead_s, forecasts])
 
     def pooled(self, other: Backtest) -> Backtest:
-        """Return the errors of both, for a horizon between them."""
+        """Combine the errors of two backtests, for a horizon between theirs."""
         left, right = self._data["errors"], other._data["errors"]
         errors = {name: list(map(add, left[name], right[name])) for name in left if name in right}
         return Backtest(self._data | {"errors": errors}, self.ahead_s)
@@ -161,5 +161,5 @@ class Backtest:
 
 
 def _pair(method: str, naive: str) -> str:
-    """Return the key of a method's errors beside those of a naive method."""
+    """Return the key for a method's errors in comparison with a naive method."""
     return method if naive == "last" else f"{method} against {naive}"

@@ -179,7 +179,7 @@ def _aggregated(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]
 
 
 def _floats(frame: pd.DataFrame, chart: Chart) -> dict[str, str]:
-    """Return the type for each measure whose sums could be too large for integers."""
+    """Map each measure whose sum could overflow an integer to ``float64``."""
     names = _measures(chart) if chart.summary == "sum" else ()
     return {name: "float64" for name in names if magnitude(frame[name]) * len(frame) > LARGEST}
 

@@ -1,7 +1,8 @@
-"""Generates pandas code that converts column types, and parses values typed in forms.
+"""Inspects column types, generates pandas code that converts them, and parses form values.
 
 One ``n/a`` turns a column of prices into text. A step that needs numbers converts the column,
-reports the invalid cells by row and column, and treats them as missing.
+reports the invalid cells by row and column, and treats them as missing. Conversions that may change
+a value's meaning, such as its time zone, add a warning.
 """
 
 from __future__ import annotations
@@ -59,13 +60,13 @@ def numbers(table: Table, name: str, field: str) -> str:
 
 
 def finer_unit(table: Table, name: str) -> str:
-    """Return the code that lets durations in seconds or milliseconds hold their fractions."""
+    """Return code that casts coarse durations to microseconds, so that they can hold fractions."""
     dtype = "" if table.frame is None else table.frame[name].dtype.name
     return '.astype("timedelta64[us]")' * (dtype in ("timedelta64[s]", "timedelta64[ms]"))
 
 
 def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> None:
-    """Warn if no cell shows whether 1.200 is 1.2; a filter may have removed those that did."""
+    """Warn if 1.200 could mean 1.2 or 1200; a filter may have removed the cells that decide it."""
     marked = texts[texts.str.contains(r"\d[.,]\d", na=False)]
     if len(marked) and marked.str.fullmatch(r"\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*").all():
         table.warn(
@@ -75,7 +76,7 @@ def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> No
 
 
 def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> list[str]:
-    """Return what to know about a column that was made of others, and has a dtype."""
+    """Return warnings about the zones and types that change when columns are combined into one."""
     zones = {zone_name(each.dtype.tz) for each in parts if hasattr(each.dtype, "tz")}
     if dtype.kind == "M" and zones and not hasattr(dtype, "tz"):
         return [
@@ -283,7 +284,7 @@ def looks_like_dates(column: pd.Series[Any]) -> bool:
 
 
 def warn_of_merging(table: Table, name: str, code: str) -> None:
-    """Warn if the numbers that some code makes of a text column equate 1.1 and 1.10."""
+    """Warn if the code converts distinct strings, such as 1.1 and 1.10, to the same number."""
     assert table.frame is not None
     values = evaluate(code, {table.name: table.frame})
     digits = table.frame[name].astype("string").str.replace(r"\D", "", regex=True)

@@ -25,7 +25,7 @@ def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:
 
 @cache
 def _statements(module: ModuleType) -> dict[str, tuple[str, list[str]]]:
-    """Return for each name of a module the statement that defines it, and the names in that."""
+    """Map each top-level name of a module to its source code and the names that it uses."""
     source, statements = inspect.getsource(module), dict[str, tuple[str, list[str]]]()
     lines = source.split("\n")
     for node in parse_python(source).body:

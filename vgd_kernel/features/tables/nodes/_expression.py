@@ -139,7 +139,7 @@ def _opposite(claim: Syntax) -> Syntax | None:
 
 
 def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
-    """Test whether a value is between bounds or beyond the last, which may be a whole day."""
+    """Test whether a value is between two bounds, or above the upper one, which may be a day."""
     value, *low, high = parts
     starts = [_compare(scope, ">=", value, each) for each in low]
     is_date = high.kind == "date" and value.kind in ("date", "text", "unknown")
@@ -490,7 +490,7 @@ def _cell_type(scope: Scope, value: Value) -> str:
 
 
 def _as_uuid(scope: Scope, text: Value) -> Value:
-    """Return text in the standard spelling of a UUID."""
+    """Normalize text to the standard UUID format."""
     if not isinstance(text.constant, str):
         return Value(f"{text.within()}.str.lower()", "text")
     try:

@@ -261,7 +261,7 @@ def _has_string(*values: Value) -> bool:
 
 
 def _mixable(scope: Scope, *values: Value) -> list[Value]:
-    """Convert values to a common type; a string that is not a column makes all strings."""
+    """Convert values to a common type, which is text if one is a string and not a column."""
     if _has_string(*values) and not {value.kind for value in values} & {"date", "duration"}:
         values = tuple(scope.to("text", value) for value in values)
     return in_common_type(scope, values)

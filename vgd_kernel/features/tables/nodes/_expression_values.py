@@ -128,7 +128,7 @@ class Scope:
         return wrong(problem, advice, self.field, span)
 
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
-        """Return an error about a column with its place in the expression."""
+        """Add the position in the expression to an error about a column."""
         return self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
 
     def column(self, name: str, span: Span | None) -> Value:
@@ -181,7 +181,7 @@ class Scope:
         return f'{self.series(value).within()}.astype("boolean")'
 
     def as_time(self, value: Value) -> Value:
-        """Return a text column of dates or durations as these, and any other value as it is."""
+        """Parse a text column of dates or durations; return other values unchanged."""
         if self.is_clock(value):
             return self._duration(value)
         if value.kind != "text" or value.column is None or self.table.frame is None:
@@ -190,7 +190,7 @@ class Scope:
         return self.to(kind, value) if kind in ("date", "duration") else value
 
     def guarded(self, value: Value) -> Value:
-        """Return a value whose code, once exported, raises if `holds_numbers` has changed."""
+        """Add a check for exported code that raises if `holds_numbers` is no longer the same."""
         if value.kind != "text" or value.column is None:
             return value
         return replace(
@@ -209,7 +209,7 @@ class Scope:
     def note_decimal_form(
         self, choice: Value, options: Sequence[Value], write: Callable[[list[Value]], Value]
     ) -> None:
-        """Let a choice among numbers such as 12.5 be decimals, in case it meets those later."""
+        """Record a decimal version of a conditional with floats, for later use with decimals."""
         marks = [isinstance(x.constant, float) or x.code in self._decimal_forms for x in options]
         if any(marks) and not choice.is_decimal:
             pairs = list(zip(options, marks, strict=True))
@@ -221,7 +221,7 @@ class Scope:
             )
 
     def decimals(self, value: Value) -> str:
-        """Return what `exact` does for a value that is combined with decimals."""
+        """Like `exact`, for a value that is combined with decimals."""
         if value.code in self._decimal_forms:
             return self._decimal_forms[value.code]().code
         if value.is_single and value.is_decimal:
@@ -339,7 +339,7 @@ class Scope:
         return same
 
     def clock_time(self, value: Value, others: Sequence[Value]) -> Value:
-        """Return text such as 8:30 as a time of day, if it meets a column of those."""
+        """Convert text such as 8:30 to a time of day, if another operand holds times of day."""
         if not (re.fullmatch(_CLOCK_TIME, str(value.constant)) and any(map(self.is_clock, others))):
             return value
         code = f"pd.Timestamp({literal(f'1970-01-01 {value.constant}')}).time()"

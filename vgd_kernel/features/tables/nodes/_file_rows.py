@@ -30,13 +30,13 @@ def keeps_index(node: Node) -> bool:
 
 
 def input_jumps(ctx: Context, msg: Message) -> Jumps:
-    """Return the lines of the table that a node has received from its only sender."""
+    """Return the mapping from rows to file lines for a node's input, if it has only one sender."""
     senders = platform(ctx).senders
     return jumps_of(senders[0][0], msg) if len(senders) == 1 else ()
 
 
 def renumber(text: str, jumps: Jumps, second: Jumps = ()) -> str:
-    """Return a step's warning or error with lines for its rows, which count from 1."""
+    """Replace the 1-based row numbers in a step's warning or error with file line numbers."""
 
     def line(row: re.Match[str]) -> str:
         return f"{row[1]}{row_number(int(row[2]) - 1, second if row[3] else jumps)}{row[3] or ''}"

@@ -1,4 +1,7 @@
-"""Converts between message payloads (rows, columns, CSV text) and DataFrames."""
+"""Converts between message payloads (rows, columns, CSV text) and DataFrames.
+
+It also selects, casts and indexes columns, and generates the equivalent pandas code.
+"""
 
 from __future__ import annotations
 
@@ -106,7 +109,7 @@ def _make_table(data: Any) -> pd.DataFrame:
 
 
 def to_table(value: Any) -> pd.DataFrame:
-    """Return what `to_frame` does, with the Arrow types that the source has declared."""
+    """Like `to_frame`, but with the Arrow types that the source declared."""
     from vgd_kernel.features.tables.nodes._helpers import arrow_columns  # imports pandas
 
     if not hasattr(value := to_eager(value), "to_pandas"):
@@ -117,7 +120,7 @@ def to_table(value: Any) -> pd.DataFrame:
 
 
 def rows_code(value: Any) -> str:
-    """Return the code of the table that `to_frame` makes of JSON data or CSV text."""
+    """Return pandas code that builds the same table as `to_frame` from JSON data or CSV text."""
     if isinstance(value, str):
         return f"parse_csv({literal(value)})"
     is_row = isinstance(value, dict) and list not in map(type, value.values())
@@ -125,7 +128,7 @@ def rows_code(value: Any) -> str:
 
 
 def rows_of(value: Any) -> list[dict[str, Any]]:
-    """Return what `to_frame` makes of a value, as rows.
+    """Convert a value like `to_frame`, but return a list of rows.
 
     A single row, the usual case, skips the DataFrame and is a thousand times faster.
 
@@ -180,7 +183,7 @@ def shape_frame(
 def shape_code(
     table: Table, result: str, columns: Sequence[str], types: str, index: str
 ) -> PandasCode:
-    """Return the code of what `shape_frame` does; ``types`` as `column_types` takes them."""
+    """Return pandas code equivalent to `shape_frame`; see `column_types` for ``types``."""
     kinds = column_types(types)
     code = table.assign(
         {

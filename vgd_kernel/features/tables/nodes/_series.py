@@ -155,7 +155,7 @@ class Series:
 
 
 def baseline_of(values: list[float]) -> tuple[float, float]:
-    """Return the median and a robust standard deviation; by the mean where most are the same."""
+    """Return the median and a robust standard deviation, from the mean deviation if MAD is 0."""
     center = median(values)
     sizes = [abs(value - center) for value in values]
     return center, _MAD_TO_SIGMA * median(sizes) or _MEAN_TO_SIGMA * sum(sizes) / len(sizes)
@@ -169,7 +169,7 @@ def score_of(distance: float, deviation: float) -> float:
 
 
 def _thinned(values: list[tuple[float, float]]) -> list[tuple[float, float]]:
-    """Return at most `POINTS` medians, each at another time."""
+    """Downsample to at most `POINTS` medians with distinct times."""
     size = math.ceil(len(values) / POINTS)
     parts = (values[max(0, end - size) : end] for end in range(len(values), 0, -size))
     points = dict(tuple(map(median, zip(*part, strict=True))) for part in parts)

@@ -132,7 +132,7 @@ class TableStep(Node):
         return self._code_for_objects(tables, result)
 
     def _code_for_objects(self, tables: Sequence[Table], result: str) -> _Code:
-        """Return code that does with Python objects what pandas cannot with Arrow's types."""
+        """Return fallback code that uses Python objects where pandas fails on Arrow types."""
         as_objects, as_declared = functions()["as_objects"], functions()["as_declared"]
         copies = [
             Table(f"{each}_objects", as_objects(each.frame), each.warnings) for each in tables
@@ -163,7 +163,7 @@ class TableStep(Node):
     def _assignments(
         self, table: Table, others: Sequence[Table], result: str
     ) -> Iterator[tuple[Table, str, str]]:
-        """Yield a table, its next variable and the code of that."""
+        """Yield (input table, result variable, code) for each assignment of the step."""
         if table.frame is not None and table.frame.shape == (0, 0) and not others:
             return  # an empty list of rows has no columns to miss
         for each, name in (*((other, f"{other}_flat") for other in others), (table, result)):
@@ -186,7 +186,7 @@ class TableStep(Node):
         return self._apply(values)[:2]
 
     def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
-        """Return what `apply` does, and the code that ran."""
+        """Like `apply`, but also return the code that ran."""
         tables = [Table(f"table{at}", to_table(value)) for at, value in enumerate(values)]
         code = self.statements(tables, tables[0].name)
         assert code.frame is not None, "known tables have a known result"

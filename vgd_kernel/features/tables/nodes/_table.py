@@ -85,7 +85,7 @@ class Table:
         return f"{self.name}.assign({keywords(changes)})" if changes else self.name
 
     def _without_nans(self, code: str) -> str:
-        """Keep a file's NaNs out of a calculated column, as a query does."""
+        """Wrap code so that a file's NaNs become missing values, as they do in a polars query."""
         if self.frame is None:
             return code
         from vgd_kernel.features.tables.nodes._helpers.arrow_columns import stored_nans

@@ -166,7 +166,7 @@ class Anomaly(StreamNode):
     def _early_baseline(
         self, series: Series, time_s: float, value: float
     ) -> tuple[float, float] | None:
-        """Return the baseline of a few values, if this one is far beyond its uncertainty."""
+        """Return a baseline during warmup, but only if the value is far outside its uncertainty."""
         if self.method == "fixed" or not (baseline := series.baseline(time_s, EARLIEST)):
             return None
         deviation = max(baseline[1], self.noise) * (WARMUP / series.count) ** 1.5

@@ -320,13 +320,13 @@ def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> s
 
 
 def _is_calculated(table: Table, name: str) -> bool:
-    """Return whether a column has a type of numbers or dates, which formulas keep."""
+    """Return whether a column has a numeric or date type, which formulas preserve."""
     is_typed = table.frame is not None and table.frame[name].dtype.kind in "iufM"
     return is_typed or is_decimal(table, name)
 
 
 def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
-    """Return the code of a column in a type that can hold a value."""
+    """Return the code of a column, cast if necessary so that it can hold the value."""
     if table.frame is None or value is None:
         return code
     if value.kind == "text" and (table.kind(name) == "number" or is_category(table, name)):

@@ -274,7 +274,7 @@ class DatesAndTexts(TableStep):
         return f"{local}.dt.to_period({literal(period)}).dt.start_time"
 
     def _zoned(self, table: Table, dates: Value) -> str:
-        """Return the code of times with their own zone, or else with the original one."""
+        """Return the code of zone-aware times; naive ones get the *Original time zone*."""
         if dates.has_zone:
             return dates.code
         if not self.from_zone.strip():

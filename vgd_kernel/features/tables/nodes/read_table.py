@@ -328,7 +328,7 @@ def _read(name: str, msg: Mapping[str, Any], options: Options) -> Reading:
 
 
 def _read_or_reuse(reuse: Reuse, name: str, msg: Mapping[str, Any], options: Options) -> Reading:
-    """Return what `_read` does; a URL is read every time, local files only if they have changed."""
+    """Like `_read`, but reuse the result for unchanged local files. URLs are always read."""
     from vgd_kernel.features.tables.nodes._formats.sources import local_files  # heavy
 
     if "://" in name:

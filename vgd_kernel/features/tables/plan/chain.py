@@ -70,7 +70,7 @@ class Origin:
 
 
 def begin(ctx: Context, source: SourceTable) -> None:
-    """Note the node that has scanned a source."""
+    """Register a source table, and record the node that scanned it."""
     source.origin = Origin(ctx)
     with _sources_lock:
         _sources.add(source)
@@ -128,7 +128,7 @@ async def _in_thread(
 
 
 class Link:
-    """One node's work on a message with a deferred table."""
+    """Handles one message with a deferred table at one node of the chain."""
 
     def __init__(self, ctx: Context, config: Node, settings: TableSettings) -> None:
         self._ctx, self._config, self._settings = platform(ctx), config, settings

@@ -94,7 +94,7 @@ class _Layout:
     has_escapes: bool = False
 
     def row(self, usual: Mapping[str, str] | None = None) -> str:
-        """Return the pattern of any row, or of one with usual cells, known gaps and padding."""
+        """Return the regex for any row, or only for ``usual`` cells with known gaps and padding."""
         tight = () if usual is None else self.cells.keys() - self.padded
         cells = self.cells | {name: self.cells[name].replace(" *", "") for name in tight}
         cells |= {name: f'{x}|"(?:{x})"' for name, x in (usual or {}).items()}
@@ -201,7 +201,7 @@ def _scan_file(
 
 
 def _ends(path: Path) -> bytes:
-    """Return whole lines that include all from which the reader guesses the layout."""
+    """Return the file's first and last lines, including all that layout detection reads."""
     with path.open("rb") as file:
         head = file.read(SAMPLE_BYTES) + file.readline(_MAX_ROW_BYTES)
         if (tail_start := path.stat().st_size - 2 * TAIL_BYTES) > len(head):
@@ -367,7 +367,7 @@ def _check_texts(
     options: Options,
     work: Work,
 ) -> None:
-    """Prove that columns stay text, by reading each as a whole."""
+    """Verify that columns are inferred as text, by reading each one completely."""
     for name in names:
         work.need(index[-1][0] * 40)
         options.progress(f"checking {file.name}: {name}")

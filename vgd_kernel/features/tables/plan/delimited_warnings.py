@@ -1,5 +1,6 @@
-"""Checks the cells of a scanned CSV file for subtotals, merged numbers and mixed text.
+"""Reproduces the table reader's warnings for a lazily scanned CSV file, block by block.
 
+They concern subtotal rows, distinct strings that become one number, and columns of mixed types.
 Parsing cells costs more than matching rows. So the blocks that have been parsed yield a pattern for
 the usual cells of each column, which need no check, and later blocks that match are not parsed.
 """
@@ -59,7 +60,7 @@ class CellChecks:
     def __init__(
         self, reading: Reading, options: Options, blocks: Callable[[], Iterator[pl.LazyFrame]]
     ) -> None:
-        """Take the reading of the file's ends, and a function that yields all blocks again."""
+        """``reading`` covers the file's first and last rows; ``blocks`` rereads all blocks."""
         self._blocks = blocks
         self.usual: dict[str, str] = {}
         self.has_exact_digits = False
@@ -118,7 +119,7 @@ class CellChecks:
             self._counts[name].update(kind_counts(frame[name].to_arrow()), rows=len(lines))
 
     def doubtful(self, rows: float) -> list[str]:
-        """Return the text columns that the unchecked ones of so many rows may give another type."""
+        """Return the text columns whose type could still change, given the total row count."""
         return [
             name
             for name, own in self._counts.items()
@@ -137,7 +138,7 @@ class CellChecks:
         return _cells(distinct.unique(maintain_order=True))
 
     def merges(self, name: str) -> bool:
-        """Return whether trimming makes cells equal, by the hashes of all blocks if need be."""
+        """Return whether trimming makes distinct cells equal; this may hash all blocks."""
         cells, pairs = pl.selectors.by_name(name).as_expr().drop_nulls(), []
         for number, block in enumerate(self._blocks(), 1):
             hashes = block.select(raw=cells.hash(), key=cells.str.strip_chars(" ").hash())

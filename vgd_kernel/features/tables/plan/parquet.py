@@ -141,7 +141,7 @@ def _null_counts(source: Any) -> list[int]:
 
 
 def _excerpt(source: Any, nulls: Sequence[int]) -> Any:
-    """Return the first rows, and two more with a value and an empty cell where a column has any."""
+    """Return the first rows, plus two that show whether each column has values and nulls."""
     schema, count = source.schema_arrow, source.metadata.num_rows
     if not count:
         return schema.empty_table()

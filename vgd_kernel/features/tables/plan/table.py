@@ -489,7 +489,7 @@ def _nan_marks(frame: pl.LazyFrame, result: Query) -> dict[str, pl.Expr]:
 
 
 def _with_stored_tables(query: Query, scratch: Path) -> Query:
-    """Put the used columns of tables in memory into files; in a plan they would cost far more."""
+    """Write the used columns of in-memory tables to files; embedding them costs far more."""
     needed = needed_columns(query)
 
     def changes(part: Query) -> dict[str, Any]:
@@ -512,7 +512,7 @@ def _size_bytes(frame: pd.DataFrame) -> int:
 
 
 def _in_memory(value: Any) -> pd.DataFrame:
-    """Return a table as a step first makes it, and with Arrow's type for Decimals that fit it."""
+    """Convert a value to a table as a step does, with Arrow decimals where the values fit."""
     frame = SelectColumns().apply(value)[0]
     for name, column in frame.items():
         if column.dtype == object and pd.api.types.infer_dtype(column) == "decimal":

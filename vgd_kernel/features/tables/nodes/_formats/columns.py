@@ -198,7 +198,7 @@ def change_note(change: str, names: list[str]) -> str:
 
 
 def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declared: bool) -> str:
-    """Return what to say if different strings of several files become equal values."""
+    """Return the warning if distinct strings from several files become equal values."""
     column = Column(name, pa.chunked_array(spellings))
     typed = replace(type_column(column, options), remark="")
     typed.rule.caveat = ""
@@ -207,7 +207,7 @@ def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declar
 
 
 def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
-    """Return a caveat if dates took their order from others that are written differently."""
+    """Return a caveat if the day and month order was inferred from dates in another notation."""
 
     def notation(each: Rule) -> set[str]:
         return {re.sub(r"%[dm]", "", re.split("[ T]", text)[0]) for text in each.formats}
@@ -219,7 +219,7 @@ def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
 
 
 def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
-    """Return declared text unconverted if different strings became equal; else warn of that."""
+    """Warn if distinct strings became equal values, or undo that if the file declares them text."""
     is_strict = is_declared and column.values is None
     if typed.rule.kind in ("text", "native"):
         return typed
@@ -406,7 +406,7 @@ def _as_kind(column: Column, kind: str, options: Options) -> TypedColumn:
 
 
 def _verbatim(column: Column, options: Options) -> TypedColumn | None:
-    """Return a column that has declared text, with each cell as it is."""
+    """Return a column unconverted if the file declares it as text; otherwise None."""
     if column.texts is None or not column.is_text:
         return None
     kinds = {*map(type, column.objects or ())} - {type(None)}

@@ -141,7 +141,7 @@ def note_empty_strings(file: Any, options: Options, reading: Reading) -> None:
 
 
 def _keep_empty_strings(cells: Cells, text: str, dialect: Dialect, lines: Sequence[int]) -> None:
-    """Put "" into the empty cells that were quoted; only these are filled by doubled quotes."""
+    """Distinguish quoted empty strings from missing values, by reparsing with doubled quotes."""
     ends = re.escape(dialect.separator) + "\r\n"
     rows = split(re.sub(f'""(?<![^{ends}]"")(?![^{ends}])', '""""', text), dialect)[0]
     by_line = dict(zip(lines or range(1, len(rows) + 1), rows, strict=True))
@@ -275,7 +275,7 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
 
 
 def escaped_line(file: Any) -> bytes:
-    """Return the first line of an Arrow file that may have a quote escaped as Spark does it."""
+    """Return the first line of an Arrow file with a backslash before a quote, as Spark writes."""
     for start, end in _chunk_ranges(file, 0, file.size()):
         lines = file.read_at(end - start, start)
         if b"\\" in lines and (at := lines.find(b'\\"')) >= 0:  # one byte is found faster
@@ -428,7 +428,7 @@ def _has_row(columns: list[Column], row: list[str]) -> bool:
 
 
 def _count_line_breaks(cells: Cells, in_header: int) -> None:
-    """Turn the numbers of the rows into the lines at which they start."""
+    """Convert row numbers to line numbers, allowing for line breaks inside cells."""
     texts = (each.texts for each in cells.columns if each.texts is not None)
     counts = (pc.count_substring(each, "\n").fill_null(0).to_numpy() for each in texts)
     breaks = sum(counts, np.zeros(len(cells.rows), int))

@@ -1,4 +1,8 @@
-"""Reads one file as a table, detecting its format from its first bytes."""
+"""Reads one file as a table: detects its format, and calls the reader for that format.
+
+It also reads Parquet and Feather, repairing time types that Arrow misreads, applies configured
+column types, and checks for total and subtotal rows.
+"""
 
 from __future__ import annotations
 
@@ -138,7 +142,7 @@ def read_file(source: Source, options: Options) -> Reading:
 
 
 def format_of(source: Source, options: Options) -> Format:
-    """Return the format that is set, else that of the content, else that of the name."""
+    """Return the configured format, or else detect it from the content or the file name."""
     start = first_bytes(source.path, 4096)
     text = start.lstrip(b"\xef\xbb\xbf\xff\xfe\0").replace(b"\0", b"")
     if not text.strip() and len(start) < 4096:
@@ -197,7 +201,7 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
 
 
 def utc_times(footer: Any) -> list[str]:
-    """Warn of Parquet's times of day with a zone; Arrow's writers may mark all times that way."""
+    """Warn of Parquet time columns in UTC, except in Arrow's files, which may mark all that way."""
     return [
         f"Column {quoted(column.path)} has times of day in UTC, which were read without the zone."
         for column in (() if b"ARROW:schema" in (footer.metadata or {}) else footer.schema)
@@ -235,7 +239,7 @@ def _with_durations(table: Any, schema: Any, reading: Reading) -> Any:
 def convert_columns(
     frame: pd.DataFrame, names: Iterable[str], options: Options, reading: Reading
 ) -> None:
-    """Give those of some typed columns that have a configured type that type."""
+    """Convert the named columns to their configured types, where the options set one."""
     if names := [name for name in names if options.types.get(name)]:
         reading.irregularity = "its column types are overridden"
         columns = [column_of(name, pa.array(frame[name]).to_pylist()) for name in names]
@@ -260,7 +264,7 @@ def int96_unit(source: Source) -> str:
 
 
 def _wraps_around(coarse: Any, fine: Any) -> bool:
-    """Return whether an INT96 column that was read as "us" and as "ns" fits only the former."""
+    """Return whether an INT96 column overflows in nanoseconds, given both readings of it."""
     if pa.types.is_timestamp(fine.type):
         # Arrow 18 writes a negative time of day before 1970, which "us" reads as 2**64 ns later
         us, ns = (x.cast("int64").fill_null(0).to_numpy() for x in (coarse, fine))
@@ -273,7 +277,7 @@ def _wraps_around(coarse: Any, fine: Any) -> bool:
 
 
 def _cut_times(table: Any, source: Source) -> Iterator[str]:
-    """Yield a warning for each INT96 column that had nanoseconds; both sides wrap around alike."""
+    """Warn of each INT96 column that lost nanoseconds; overflow affects both readings alike."""
     fine = _read_parquet(source, "ns")
     for name, own, other in zip(table.column_names, table.columns, fine.columns, strict=True):
         is_cut = own.type != other.type and pa.types.is_timestamp(own.type)

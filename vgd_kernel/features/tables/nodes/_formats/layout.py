@@ -236,7 +236,7 @@ def value_columns(rows: Sequence[Row]) -> set[int]:
 
 
 def _heads_values(row: Row, below: Sequence[Row]) -> bool:
-    """Return whether a row has only words, some of them above numbers or dates."""
+    """Return whether a row has only words, and some are above columns of numbers or dates."""
     places = filled(row)
     has_values = any(is_value(row[at]) for at in places)
     return not has_values and bool(value_columns(below) & set(places))

@@ -79,7 +79,7 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
 
 
 def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
-    """Return the styles that all of some plain fractions have; None if there are no cells.
+    """Return the formatting styles that all these decimal strings share; None if there are none.
 
     Within one style, different strings are different numbers. A style is a fixed number of places,
     "short" (no trailing zero), or "pointed" (none except in ``.0``, which integers must have).
@@ -216,7 +216,7 @@ def as_decimals(numbers: Any, precision: int, scale: int) -> tuple[Any, str]:
 
 
 def _refuse_codes(texts: Any, *, has_fractions: bool) -> None:
-    """Raise where the cells may be codes, and none of them can only be a number."""
+    """Raise `NotNumbersError` if the cells may be codes and none is clearly a number."""
     if not has_fractions:
         are_phones = count(matches(texts, _PHONE)) and not count(matches(texts, "^-"))
         if are_phones or count(matches(texts, _CODE)):

@@ -170,7 +170,7 @@ class Reading:
     def misfit(
         self, options: Options, seen: str, outcome: str, rows: Callable[[], BadRows]
     ) -> None:
-        """Warn of a cell or row that does not fit, and say what became of it.
+        """Warn of an invalid cell or row, and say how it was handled.
 
         ``rows`` returns the rows for the error of a strict reading.
 

@@ -221,7 +221,7 @@ def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str
 
 
 def joined(parts: list[Part], options: Options) -> Reading:
-    """Return the tables as one, with the guesses for the first.
+    """Concatenate the files' tables, keeping the detected settings of the first file.
 
     Raises:
         FieldError: They have different columns, or lack one whose type is set.

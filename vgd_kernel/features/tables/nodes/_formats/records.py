@@ -169,7 +169,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
 
 
 def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> Any:
-    """Return the list that is set, else the longest, else the rows of the object itself."""
+    """Return the configured list of rows, or else the longest list, or else the object's rows."""
     tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
     likely = [key for key, (path, rows) in tables.items() if rows or _ROW_KEYS.issuperset(path)]
     reading.sheets = list(tables)

@@ -116,7 +116,7 @@ def save_titles(path: Path, titles: dict[str, str]) -> None:
 
 
 def title_for(name: str, titles: dict[str, str]) -> str:
-    """Return a title for a sheet that Excel can tell from those written under other names."""
+    """Return a valid sheet title that differs from those used for other names, ignoring case."""
     taken = {title.casefold() for title in titles.values()}
     endings = itertools.chain([""], (f" ({number})" for number in itertools.count(2)))
     candidates = (name[: 31 - len(ending)] + ending for ending in endings)

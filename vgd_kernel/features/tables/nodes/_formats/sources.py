@@ -169,7 +169,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
 
 
 def _partition_paths(folder: Path, guard: Guard) -> Iterator[str]:
-    """Yield a path in each partition, so that a key's type is the same whichever are read."""
+    """Yield a dummy path in every partition, so that key types do not depend on the files read."""
     for each in folder.glob("*=*/") if guard.allows_path(folder) else ():
         if guard.allows_path(each) and any(each.glob("*")):
             yield f"{each.name}/file"
@@ -201,7 +201,7 @@ def _folder_tables(
 
 
 def _described(relatives: list[str], others: Iterable[str] = ()) -> list[tuple[str, Constants]]:
-    """Return the name and partition of files; names have folders if they need them to differ."""
+    """Return each file's name and partition values; ambiguous names include their folders."""
     names = [PurePath(each).name for each in relatives]
     partitions = partition_values(relatives, others if "=" in "".join(relatives) else ())
     if any(partitions) or len(set(names)) < len(names):

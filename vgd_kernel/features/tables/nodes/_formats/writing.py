@@ -184,7 +184,7 @@ def write(
 
 
 def _beyond_parquet(frame: pd.DataFrame) -> Iterator[str]:
-    """Yield what to say about each column whose type Parquet refuses."""
+    """Yield an error message for each column whose type Parquet does not support."""
     for name in frame:
         try:
             write_arrow(frame[[name]], pa.BufferOutputStream(), "parquet")
@@ -216,7 +216,7 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
 
 
 def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | None]]:
-    """Yield each column with "", "NaN" and None if it has them, where they are written alike."""
+    """Yield (column, blank) for each "", "NaN" or None, where the format writes these alike."""
     for name, column in frame.items() if format not in ("parquet", "feather") else ():
         yield from [(str(name), "NaN")] * (arrow_columns.stored_nans(column) is not None)
     for name, column in frame.items() if format in ("csv", "excel") else ():

@@ -42,7 +42,7 @@ def why_local(query: Query, step: TableStep) -> str:
 
 
 def distribute(query: Query, sources: Sources, client: Any, scratch: Path, work: Work) -> Query:
-    """Return the same query, in which what the cluster has computed is read from ``scratch``.
+    """Run parts of a query on the cluster; return a query that reads them from ``scratch``.
 
     Raises:
         NotLowered: A check has fired.

@@ -35,7 +35,7 @@ Sources = Mapping[Query, Sequence[tuple[File, pl.LazyFrame]]]
 
 @dataclass(frozen=True, slots=True)
 class _Stage:
-    """An operation's result, and for its checks each output with the inputs that it came from."""
+    """An operation's result; ``views`` pairs each output with its inputs, for the checks."""
 
     partitions: Sequence[Partition]
     views: Sequence[Sequence[Partition]] = ()

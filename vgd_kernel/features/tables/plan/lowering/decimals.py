@@ -34,7 +34,7 @@ def decimal_math(left: Term, sign: str, right: Term, kind: Any) -> pl.Expr:
 
 
 def sum_parts(values: Term) -> tuple[list[pl.Expr], Callable[..., pl.Expr]]:
-    """Return the aggregations for the sum of a group, which can be added, and what ends them."""
+    """Return the partial aggregations of a group's sum, and the function that combines them."""
     kind, column = _type(values), values.raw
     if kind.precision <= 28:  # a query has fewer than 10^10 rows
         return [column.sum()], lambda total: total

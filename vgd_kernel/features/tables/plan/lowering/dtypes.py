@@ -81,7 +81,7 @@ def cells(probe: pd.DataFrame, name: str) -> pl.Expr:
 
 
 def unsupported(name: str, dtype: Any) -> NotLowered:
-    """Return the refusal to calculate with a column."""
+    """Return the `NotLowered` error for a column type that only pandas supports."""
     return NotLowered(f'Only pandas can do this with column "{name}" of type {dtype}.')
 
 
@@ -91,7 +91,7 @@ def make_probe(
     *,
     origins: Sequence[pd.DataFrame] = (),
 ) -> pd.DataFrame:
-    """Return made-up rows, so that no accident of a sample decides which code a step writes.
+    """Return synthetic rows, so that a step's generated code does not depend on a data sample.
 
     Args:
         like: Has the columns and dtypes.

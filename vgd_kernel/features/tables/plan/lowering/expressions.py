@@ -382,7 +382,7 @@ def _uses_table(node: ast.expr) -> bool:
 
 
 def _batched(code: str, operands: Mapping[str, Term], value: Any) -> Term:
-    """Return row-wise code that pandas runs on each batch; the operands are its columns."""
+    """Return a term that runs row-wise pandas code on each batch, with the operands as columns."""
     kind, dtypes = Term(value).type, {name: term.dtype for name, term in operands.items()}
     batch = pl.struct(term.exact.alias(name) for name, term in operands.items())
     return Term(

@@ -206,7 +206,10 @@ def _is_far_smaller(table: Query, other: Query) -> bool:
 
 
 def _sorts_afterwards(left: Query, right: Query) -> bool:
-    """Return whether the second table is so large a source that the first may be held too."""
+    """Return whether to sort after the join: the second table is a source of comparable size.
+
+    It is then so large that the first table may be held in memory too.
+    """
     left_rows, right_rows = (sum(each.rows for each in table.walk()) for table in (left, right))
     is_source = all(each.step is None for each in right.walk())
     return is_source and right_rows >= max(SORTED_JOIN_ROWS, left_rows / 2)

@@ -169,7 +169,7 @@ class Query:
 
     @property
     def is_join(self) -> bool:
-        """Whether it pairs the rows of two tables; then only its guards measure these."""
+        """Whether it joins two tables, in which case only guard checks measure its inputs."""
         return self.reach != "append" and len(self.inputs) > 1
 
     def build(self, *, has_labels: bool = False) -> pl.LazyFrame:

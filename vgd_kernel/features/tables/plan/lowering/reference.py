@@ -86,7 +86,7 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
 
 
 def _for_probes(step: TableStep) -> TableStep:
-    """Return a step with the same columns that does not mind which values a probe has."""
+    """Return a step with the same output columns that works regardless of a probe's values."""
     if isinstance(step, JoinTables) and step.how in ("left", "right", "outer"):
         return step.model_copy(update={"how": "inner"})
     if isinstance(step, CheckTable):

@@ -103,7 +103,7 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
 
 
 def _prerequisites(query: Query) -> set[Query]:
-    """Return the earlier operations that must have given rows if this one does."""
+    """Return the upstream operations that must be nonempty if this one is."""
     inputs = [each for at, each in enumerate(query.inputs) if at in query.needs_rows]
     return {*inputs, *(earlier for each in inputs for earlier in _prerequisites(each))}
 
