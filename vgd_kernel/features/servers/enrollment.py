@@ -155,8 +155,8 @@ async def join(
         "address": str(address),
         "authority": next(filter(None, map(_workers_authority, trusted)), ""),
     }
-    with _empty(state):
-        root, answer = await _ask(gate, fingerprint, request)
+    with _lock_empty_folder(state):
+        root, answer = await _request_join(gate, fingerprint, request)
         move_database_aside(state, "before-join")
         delete_membership(state)
         Keys.create(own_folder(state), name, address.host, (root, answer["key"].encode()))
@@ -167,7 +167,7 @@ async def join(
     return membership
 
 
-async def _ask(
+async def _request_join(
     gate: Address, fingerprint: bytes, request: dict[str, Any]
 ) -> tuple[bytes, dict[str, Any]]:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
@@ -177,7 +177,7 @@ async def _ask(
         async with connect_to_gate(gate, context) as (reader, writer, greeting):
             root = str(greeting.get("authority")).encode()
             shown = writer.get_extra_info("ssl_object").getpeercert(binary_form=True)
-            if not _is_vouched_for(shown, root, fingerprint):
+            if not _is_trusted(shown, root, fingerprint):
                 raise PeerError(
                     f"{gate} is not one of the servers that issued the token, so nothing was sent "
                     "to it. Check the address."
@@ -191,7 +191,7 @@ async def _ask(
         ) from None
 
 
-def _is_vouched_for(certificate: bytes, root: bytes, fingerprint: bytes) -> bool:
+def _is_trusted(certificate: bytes, root: bytes, fingerprint: bytes) -> bool:
     try:
         authority = x509.load_pem_x509_certificate(root)
         x509.load_der_x509_certificate(certificate).verify_directly_issued_by(authority)
@@ -213,7 +213,7 @@ def _read_invitation(invitation: str) -> tuple[bytes, bytes, Address]:
 
 
 @contextlib.contextmanager
-def _empty(state: Path) -> Iterator[None]:
+def _lock_empty_folder(state: Path) -> Iterator[None]:
     """Lock a state folder, and check that it has no deployments or jobs."""
     state.mkdir(parents=True, exist_ok=True, mode=0o700)
     held = lock(state / "lock.sqlite")

@@ -133,9 +133,9 @@ class Tunnel:
         await self._tasks.close()
 
     def _accept(self, reader: StreamReader, writer: StreamWriter) -> None:
-        _close_after(self._tasks.spawn(self._carry(reader, writer)), writer)
+        _close_after(self._tasks.spawn(self._forward(reader, writer)), writer)
 
-    async def _carry(self, reader: StreamReader, writer: StreamWriter) -> None:
+    async def _forward(self, reader: StreamReader, writer: StreamWriter) -> None:
         try:
             async with (
                 _closing(writer),

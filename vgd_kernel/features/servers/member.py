@@ -315,7 +315,7 @@ class Member:
         if self.membership.ticket or self._attempt("found the group", self._create_group):
             if (term := self.campaign.term) is not None and term.is_unfit:
                 self._unfit_until_s = boot_clock() + UNFIT_S
-            self.campaign.step(self.membership, self._handicap)
+            self.campaign.step(self.membership, self._election_delay)
         self._polled.set()
         self._on_change()
 
@@ -331,7 +331,7 @@ class Member:
         self.follower.look()
         self._save_membership(replace(self.membership, ticket=outcome.items[-1][0].created))
 
-    def _handicap(self) -> float:
+    def _election_delay(self) -> float:
         """Return how many leases to wait for other servers; infinite if this one cannot lead."""
         follower, known = self.follower, self._resources.schema
         if follower.applied == NOTHING or follower.schema > known or self._stop.is_set():
@@ -382,7 +382,7 @@ class Member:
             return
         if self._is_due("announce", ANNOUNCE_S):
             self._attempt("announce itself", self._announce)
-            self._attempt("note the other servers", self._note_others)
+            self._attempt("note the other servers", self._update_peers)
             self._yield_if_unhealthy()
         if not campaign.failure and any(
             sharing.is_due(campaign.shared.get(sharing.key, 0)) for sharing in self.file_syncs
@@ -414,7 +414,7 @@ class Member:
     def _positions(self) -> Sequence[int]:
         return [status.applied for status in self.campaign.roster.all()]
 
-    def _note_others(self) -> None:
+    def _update_peers(self) -> None:
         others = tuple(
             s.address for s in self.campaign.roster.all() if s.name != self.membership.name
         )

@@ -46,7 +46,7 @@ class Status:
 
 
 @dataclass(frozen=True, slots=True)
-class _Sighting:
+class _ObservedStatus:
     status: Status
     seen_s: float
     offset_s: float | None
@@ -58,7 +58,7 @@ class Roster:
     def __init__(self, name: str, *, away_after_s: float) -> None:
         self._name = name
         self._away_after_s = away_after_s
-        self._sightings: dict[str, _Sighting] = {}
+        self._sightings: dict[str, _ObservedStatus] = {}
         self._looked_s = -away_after_s
 
     def see(self, statuses: Iterable[Status], now_s: float, wall_s: float) -> None:
@@ -71,7 +71,7 @@ class Roster:
                 sightings[status.name] = last
             else:
                 offset_s = status.clock - wall_s if last is not None and is_fresh else None
-                sightings[status.name] = _Sighting(status, now_s, offset_s)
+                sightings[status.name] = _ObservedStatus(status, now_s, offset_s)
         self._sightings, self._looked_s = sightings, now_s
 
     def all(self) -> list[Status]:

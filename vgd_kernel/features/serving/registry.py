@@ -79,7 +79,7 @@ class Registry:
                 return last
             version = Version(
                 name, last.version + 1 if last else 1, sha256, len(content), recipe, signature,
-                _account(), time.time(), source, measured,
+                _user_name(), time.time(), source, measured,
             )  # fmt: skip
             row = name, version.version, msgspec.json.encode(version)
             database.execute("INSERT INTO versions VALUES (?, ?, ?)", row)
@@ -213,7 +213,7 @@ def _numbers(metrics: Mapping[str, float]) -> dict[str, float]:
     return numbers
 
 
-def _account() -> str:
+def _user_name() -> str:
     try:
         return getpass.getuser()
     except (KeyError, OSError):  # a container whose user has no name

@@ -214,7 +214,7 @@ class Session:
     def _guarded(self, work: Callable[[], ResultT]) -> ResultT | None:
         self.deadline_s = time.monotonic() + self.database.timeout_s
         try:
-            return self._after_other_creators(work)
+            return self._retry_create_race(work)
         except MemoryError:
             raise
         except Exception as error:  # noqa: BLE001 - each library has its own exceptions
@@ -228,7 +228,7 @@ class Session:
                 explained = too_slow(self.database.timeout_s)
             raise explained from None
 
-    def _after_other_creators(self, work: Callable[[], ResultT]) -> ResultT:
+    def _retry_create_race(self, work: Callable[[], ResultT]) -> ResultT:
         """Repeat the work if it was rolled back because another node creates the same table."""
         while True:
             try:

@@ -246,7 +246,7 @@ def check_agents(view: View) -> Iterator[Problem]:
     """Yield the problems that would otherwise appear only when a model calls a tool."""
     for entry in view.with_role("calls tools"):
         yield from _absent_tools(view, entry)
-    yield from _silent_tools(view)
+    yield from _tools_without_return(view)
 
 
 def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
@@ -260,7 +260,7 @@ def _absent_tools(view: View, agent: Entry) -> Iterator[Problem]:
             )
 
 
-def _silent_tools(view: View) -> Iterator[Problem]:
+def _tools_without_return(view: View) -> Iterator[Problem]:
     tools = list(view.with_role("tool"))
     steps = steps_of(view) if tools else {}
     returns = {e["id"] for e in view.of_type("link out") if e.get("mode") == "return"}

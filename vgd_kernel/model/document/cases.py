@@ -79,7 +79,7 @@ class Expected(_Part):
     count: int | None = Field(default=None, ge=0)
 
     @model_validator(mode="after")
-    def _one_of_both(self) -> Expected:
+    def _check_messages_or_count(self) -> Expected:
         if (self.messages is None) == (self.count is None):
             raise ValueError("either messages or count")
         return self

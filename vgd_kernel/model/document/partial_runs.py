@@ -40,7 +40,7 @@ def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
 def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
     if part == "this":
         return {node}
-    onward = _onward(document)
+    onward = _successors(document)
     if part == "from":
         return set(reachable([node], lambda id: onward.get(id, ())))
     backward: dict[str, set[str]] = {}
@@ -61,7 +61,7 @@ def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
     return sorted(starts)
 
 
-def _onward(document: FlowDocument) -> dict[str, set[str]]:
+def _successors(document: FlowDocument) -> dict[str, set[str]]:
     onward = {
         str(entry["id"]): {target for _, target in wires_of(entry) if target in document}
         for entry in document

@@ -343,7 +343,7 @@ class Moments:
     def register(self, expression: Any) -> None:
         """Register the functions that create moments and call their methods."""
         expression.register("_moment", self._make)
-        expression.register("moment", self._make_plainly)  # for use as a value
+        expression.register("moment", self._make_from_positional)  # for use as a value
         expression.register("_call", self._call)
 
     def around(self, evaluate: Callable[..., Any]) -> Callable[..., Any]:
@@ -377,7 +377,7 @@ class Moments:
     def _make(self, arguments: Mapping[str, Any]) -> Any:
         return self._call(None, arguments)
 
-    def _make_plainly(self, *arguments: Any) -> Any:
+    def _make_from_positional(self, *arguments: Any) -> Any:
         return self._make({str(place): value for place, value in enumerate(arguments)})
 
     def _call(self, method: str | None, arguments: Mapping[str, Any]) -> Any:

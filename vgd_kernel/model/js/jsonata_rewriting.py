@@ -160,7 +160,7 @@ def _written(pieces: list[str], *, with_methods: bool) -> Iterator[str]:
             name = piece[1:-1].strip()
             yield f'.$_call("{name}",{{"0":$' if is_method else "$_moment({"
             brackets.append(("arguments", 1 if is_method else 0))
-            if not _closes(pieces, place + 1):
+            if not _has_no_arguments(pieces, place + 1):
                 yield ',"1":' if is_method else '"0":'
         elif piece[0] == "$" and piece[-1] == ")":
             is_chained = place > 0 and pieces[place - 1].startswith("~>")
@@ -186,7 +186,7 @@ def _written(pieces: list[str], *, with_methods: bool) -> Iterator[str]:
             yield piece
 
 
-def _closes(pieces: list[str], place: int) -> bool:
+def _has_no_arguments(pieces: list[str], place: int) -> bool:
     """Return whether a call has no argument."""
     return next((piece for piece in pieces[place:] if not piece.isspace()), ")") == ")"
 

@@ -62,7 +62,7 @@ def _encode(contexts: Contexts, key: Key, value: Any) -> bytes:
         return encode(value)
 
 
-def _left_behind(key: Key, error: ValueError) -> None:
+def _warn_not_saved(key: Key, error: ValueError) -> None:
     logger.warning("Could not save %r of %s outside its process: %s", key[2], key[1], error)
 
 
@@ -74,7 +74,7 @@ def take(contexts: Contexts, scopes: Container[str]) -> list[Value]:
             try:
                 values.append([*key, _encode(contexts, key, tables[key[0]][key[1]][key[2]])])
             except ValueError as error:
-                _left_behind(key, error)
+                _warn_not_saved(key, error)
     return values
 
 
@@ -157,5 +157,5 @@ class Changes:
                 return encode(to_jsonable(value))
             if key not in self._refused:
                 self._refused.add(key)
-                _left_behind(key, error)
+                _warn_not_saved(key, error)
             return None

@@ -138,7 +138,7 @@ class PortSettings:
             guards.append(only_below(root, password))
         if js.get("httpAdminMiddleware"):
             guards.append(self._layer("httpAdminMiddleware", root, websockets=True))
-        layers = [_sparing_sockets_of_flows(server, guard) for guard in guards]
+        layers = [_except_flow_websockets(server, guard) for guard in guards]
         if js.get("requireHttps") is True and server.scheme == "http":
             layers.append(only_below(root, _redirect_to_https))
         if cors_needs_nodejs(js.get("httpAdminCors")):
@@ -213,7 +213,7 @@ def _with_options(folder: StaticFolder, options: dict[str, Any]) -> StaticFolder
         return None
 
 
-def _sparing_sockets_of_flows(server: FlowHttpServer, guard: Layer) -> Layer:
+def _except_flow_websockets(server: FlowHttpServer, guard: Layer) -> Layer:
     """Wrap the admin root's middleware so that the flows' WebSockets bypass it, as in Node-RED."""
 
     async def layer(scope: Any, receive: Receive, send: Send, proceed: AsgiApp) -> None:

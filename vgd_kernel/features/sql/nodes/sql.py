@@ -326,7 +326,7 @@ class Sql(NodeWithCredentials):
         return _DEFAULT_QUERY if self.table else self.query
 
     @checked
-    def _has_one_job(self) -> Self:
+    def _check_write_fields(self) -> Self:
         if self.table and (
             self.query.strip() not in ("", _DEFAULT_QUERY) or self.tables or self.read_only
         ):

@@ -209,7 +209,7 @@ def _if(scope: Scope, arguments: Sequence[Value]) -> Value:
     if _are_nullable_booleans(scope, then, otherwise):
         code = f"{scope.nullable(then)}.where({condition}, {scope.nullable(otherwise)})"
         return Value(code, "boolean", has_gaps=True)
-    then, otherwise = _mixable(scope, then, otherwise)
+    then, otherwise = _to_common_type(scope, then, otherwise)
     if then.is_single and otherwise.is_single and then.kind not in ("date", "duration"):
         array = f"np.where({condition}, {then.code}, {otherwise.code})"
         return Value(f"pd.Series({array}, index={scope.table}.index)", then.kind, array=array)
@@ -260,7 +260,7 @@ def _has_string(*values: Value) -> bool:
     return any(value.kind == "text" and value.column is None for value in values)
 
 
-def _mixable(scope: Scope, *values: Value) -> list[Value]:
+def _to_common_type(scope: Scope, *values: Value) -> list[Value]:
     """Convert values to a common type, which is text if one is a string and not a column."""
     if _has_string(*values) and not {value.kind for value in values} & {"date", "duration"}:
         values = tuple(scope.to("text", value) for value in values)
@@ -276,7 +276,7 @@ def _coalesce(scope: Scope, arguments: Sequence[Value]) -> Value:
     if is_boolean or _are_nullable_booleans(scope, *arguments):
         start, *fills = map(scope.nullable, arguments)
         return Value(start + "".join(f".fillna({x})" for x in fills), "boolean", has_gaps=True)
-    first, *others = _mixable(scope, *arguments)
+    first, *others = _to_common_type(scope, *arguments)
     code = scope.series(first).within() + "".join(f".fillna({other.code})" for other in others)
     return first.like(code)
 

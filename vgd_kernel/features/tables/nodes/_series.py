@@ -130,7 +130,7 @@ class Series:
         """Return the trend of the window, its level now, and the noise around it."""
         pairs = zip(self._times, self._residuals, strict=True)
         values = [(time_s - now_s, residual) for time_s, residual in pairs]
-        if len(points := _thinned(values)) < 2:
+        if len(points := _downsampled(values)) < 2:
             return None
         trend = fit(points)
         levels = [residual - trend.slope * time_s for time_s, residual in values]
@@ -168,7 +168,7 @@ def score_of(distance: float, deviation: float) -> float:
     return min(abs(distance) / deviation, MAX_SCORE)
 
 
-def _thinned(values: list[tuple[float, float]]) -> list[tuple[float, float]]:
+def _downsampled(values: list[tuple[float, float]]) -> list[tuple[float, float]]:
     """Downsample to at most `POINTS` medians with distinct times."""
     size = math.ceil(len(values) / POINTS)
     parts = (values[max(0, end - size) : end] for end in range(len(values), 0, -size))

@@ -166,8 +166,10 @@ class Cleaning(Item):
             differs = operate(scope, "not", [operate(scope, "in", [column, value])])
             return scope.stored(call(scope, "if", [differs, column, new or constant(None)], None))
         if is_fill:
-            return f"{_taking(table, name, value, _with_gaps(table, name))}.fillna({value.code})"
-        code = _taking(table, name, new, _plain(table, name))
+            return (
+                f"{_cast_to_hold(table, name, value, _with_gaps(table, name))}.fillna({value.code})"
+            )
+        code = _cast_to_hold(table, name, new, _plain(table, name))
         if new is None and table.kind(name) in ("number", "boolean", "unknown"):
             code = f"allow_gaps({code})"
         return f"{code}.mask({code}.isin([{value.code}]){f', {new.code}' if new else ''})"
@@ -325,7 +327,7 @@ def _is_calculated(table: Table, name: str) -> bool:
     return is_typed or is_decimal(table, name)
 
 
-def _taking(table: Table, name: str, value: Value | None, code: str) -> str:
+def _cast_to_hold(table: Table, name: str, value: Value | None, code: str) -> str:
     """Return the code of a column, cast if necessary so that it can hold the value."""
     if table.frame is None or value is None:
         return code

@@ -83,14 +83,14 @@ class Condition(Item):
         test = self.test.removeprefix("not ")
         scope.field = f"{field}.{'values' if test == 'in' else 'value'}"
         try:
-            claim = self._claim(scope, test, column)
+            claim = self._predicate(scope, test, column)
         except FieldError as error:
             if str(error).startswith("Column"):
                 raise FieldError(str(error), field=f"{field}.column") from None
             raise FieldError(f'Column "{self.column}": {error}', field=error.field) from None
         return claim if claim is None or test == self.test else operate(scope, "not", [claim])
 
-    def _claim(self, scope: Scope, test: str, column: Value) -> Value | None:
+    def _predicate(self, scope: Scope, test: str, column: Value) -> Value | None:
         if test == "empty":
             return call(scope, "is_empty", [column], None)
         if test == "in":
@@ -108,7 +108,7 @@ class Condition(Item):
 
     def _compared(self, scope: Scope, sign: str, column: Value, text: str) -> Value:
         is_order, table_is_unknown = sign not in ("==", "!="), scope.table.frame is None
-        if not is_order and text.lower() in _BOOLEANS and self._is_spoiled_boolean(scope.table):
+        if not is_order and text.lower() in _BOOLEANS and self._is_mostly_boolean(scope.table):
             column, text = call(scope, "lower", [column], None), text.lower()
         may_be_dates = table_is_unknown or (is_order and column.kind == "text")
         if may_be_dates and read_date(text) is not None:
@@ -117,7 +117,7 @@ class Condition(Item):
             column = scope.guarded(column)
         return operate(scope, sign, [column, self._typed(scope.table, text, is_order=is_order)])
 
-    def _is_spoiled_boolean(self, table: Table) -> bool:
+    def _is_mostly_boolean(self, table: Table) -> bool:
         """Return whether a true/false column is text because of a few cells, and warn of those."""
         if table.frame is None or table.kind(self.column) != "text":
             return False

@@ -325,12 +325,12 @@ def key_columns(left: Table, right: Table, pairs: Sequence[tuple[str, str]]) -> 
     for at, (name, other) in enumerate(pairs):
         if name:
             for table, column, field in ((left, name, "column"), (right, other or name, "other")):
-                if not _is_void(table):
+                if not _is_empty_input(table):
                     table.need([column], f"keys.{at}.{field}")
             keys[name] = other or name
     if not keys and left.frame is not None and right.frame is not None:
         keys = {name: name for name in left.frame.columns if name in right.frame.columns}
-    if not keys and not (_is_void(left) or _is_void(right)):
+    if not keys and not (_is_empty_input(left) or _is_empty_input(right)):
         raise FieldError(
             "The tables have no columns in common. Choose a key column from each table.",
             field="keys",
@@ -338,7 +338,7 @@ def key_columns(left: Table, right: Table, pairs: Sequence[tuple[str, str]]) -> 
     return keys
 
 
-def _is_void(table: Table) -> bool:
+def _is_empty_input(table: Table) -> bool:
     """Return whether a table arrived as an empty list of rows, and so has no columns."""
     return table.frame is not None and table.frame.shape == (0, 0)
 
@@ -354,8 +354,8 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
         FieldError: The keys cannot be compared, or the result would be too large.
     """
     how = node.how
-    if _is_void(left) or _is_void(right):
-        other, preserving = (right, "right") if _is_void(left) else (left, "left anti asof")
+    if _is_empty_input(left) or _is_empty_input(right):
+        other, preserving = (right, "right") if _is_empty_input(left) else (left, "left anti asof")
         yield other.name if how in ("outer", *preserving.split()) else f"{other}.head(0)"
         return
     names, second = list(keys), right.name
@@ -367,8 +367,8 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
         second += f".rename(columns={literal(renames)})"
     if left.frame is not None and right.frame is not None:
         renamed = right.frame.rename(columns=renames)
-        _count_gaps(left, "first", left.frame, names)
-        _count_gaps(left, "second", renamed, names)
+        _warn_of_empty_keys(left, "first", left.frame, names)
+        _warn_of_empty_keys(left, "second", renamed, names)
         if equal := names[:-1] if how == "asof" else names:
             _check_keys(left, renamed, equal, node, ignore)
     arguments = f"{left}, {second}, on={literal(names)}"
@@ -511,7 +511,7 @@ def _renames(
     return renames
 
 
-def _count_gaps(table: Table, which: str, frame: pd.DataFrame, names: list[str]) -> None:
+def _warn_of_empty_keys(table: Table, which: str, frame: pd.DataFrame, names: list[str]) -> None:
     """Warn of rows with an empty key."""
     if not any(frame[name].hasnans for name in names):
         return
@@ -602,7 +602,9 @@ class Pairing:
         if has_twin or (others and not self._matches_by_id):
             at = ids.index(msg["_msgid"]) if has_twin else 0
             partner, waited_s = others.pop(at), time_s - self._since_s[not is_second].pop(at)
-            self.doubt = "" if has_twin else _doubt(waited_s, len(others), is_first=is_second)
+            self.doubt = (
+                "" if has_twin else _staleness_warning(waited_s, len(others), is_first=is_second)
+            )
             return [(partner, msg) if is_second else (msg, partner)]
         own.append(msg)
         self._since_s[is_second].append(time_s)
@@ -615,7 +617,7 @@ class Pairing:
         return []
 
 
-def _doubt(waited_s: float, newer: int, *, is_first: bool) -> str:
+def _staleness_warning(waited_s: float, newer: int, *, is_first: bool) -> str:
     if waited_s < LONG_WAIT_S and not newer:
         return ""
     seen = (

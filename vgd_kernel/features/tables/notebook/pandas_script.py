@@ -261,7 +261,7 @@ class _Script:
         ):
             name = tables[0].name
         else:
-            name = self._variable(node.name or _noun(node, tables))
+            name = self._variable(node.name or _result_name(node, tables))
         if isinstance(config, WriteTable) and config.writes_workbook():
             if PurePath(config.path) in self._workbooks:
                 raise FlowError('plain pandas cannot add a sheet safely. Use to_python("flow").')
@@ -316,7 +316,7 @@ class _Script:
         return "\n".join([title, "", preamble(imports, "\n".join(body)), "", *body]).rstrip() + "\n"
 
 
-def _noun(node: NodePlan, tables: Sequence[Table]) -> str:
+def _result_name(node: NodePlan, tables: Sequence[Table]) -> str:
     """Return a variable name for the result of an unnamed node."""
     if not tables:
         return PurePath(str(node.entry.get("path") or "")).stem

@@ -105,7 +105,7 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
     for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):
         if cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
             frame[name] = from_arrow(pa.table({"": cast}))[""].array
-    write_arrow(both := with_string_types(_below(before, frame), [before]), path, format)
+    write_arrow(both := with_string_types(_concatenate(before, frame), [before]), path, format)
     return [
         f"Column {quoted(old.name)} was {old.type} in the file and is now {new.type}, to hold the "
         'new rows. To keep the type, set it in "read table".'
@@ -114,7 +114,7 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
     ]
 
 
-def _below(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
+def _concatenate(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
     for name in before.columns:
         old, new = before[name], frame[name]
         if not old.count() or not new.count() or old.dtype == new.dtype:

@@ -143,7 +143,9 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                     not own.rule.steps and spelling_styles(texts, mark)
                 ) or set()
             if not reading.styles.get(column.name):
-                typed[column.name] = _unmerged(column, typed[column.name], is_declared=is_declared)
+                typed[column.name] = _check_collisions(
+                    column, typed[column.name], is_declared=is_declared
+                )
             if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
                 if column.values is None:
@@ -160,7 +162,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if may_be_list and is_guessed and not (options.decimal or rule.thousands or rule.unit):
             rule.caveat = rule.caveat or _COMMA
         if is_guessed and column.texts is not None:
-            rule.caveat = rule.caveat or _other_meaning(column.texts, rule, options)
+            rule.caveat = rule.caveat or _ambiguity_caveat(column.texts, rule, options)
         _report(column.name, typed[column.name], reading)
     reading.notes += starmap(change_note, changed.items())
     _report_misfits(typed, cells, options, reading)
@@ -173,7 +175,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     return typed
 
 
-def _other_meaning(texts: Any, rule: Rule, options: Options) -> str:
+def _ambiguity_caveat(texts: Any, rule: Rule, options: Options) -> str:
     """Return a caveat if numbers may be lists of codes, or times with offsets may be ranges."""
     if rule.kind == "number" and rule.thousands == "," and not options.decimal:
         if count(matches(texts, r"^\s*\d{3}(,\d{3})*\s*$")) == count(matches(texts, r"\d")):
@@ -202,7 +204,7 @@ def merge_remark(name: str, spellings: list[Any], options: Options, *, is_declar
     column = Column(name, pa.chunked_array(spellings))
     typed = replace(type_column(column, options), remark="")
     typed.rule.caveat = ""
-    typed = _unmerged(column, typed, is_declared=is_declared)
+    typed = _check_collisions(column, typed, is_declared=is_declared)
     return typed.remark or typed.rule.caveat
 
 
@@ -218,7 +220,7 @@ def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
     return 'took the order of day and month from dates in another notation. Set "Date order"'
 
 
-def _unmerged(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
+def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
     """Warn if distinct strings became equal values, or undo that if the file declares them text."""
     is_strict = is_declared and column.values is None
     if typed.rule.kind in ("text", "native"):

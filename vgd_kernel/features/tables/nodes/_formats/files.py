@@ -175,7 +175,7 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
             reading.is_cut = True
         else:
             table = _read_parquet(source, unit)
-            reading.warnings += _cut_times(table, source) if unit == "us" else ()
+            reading.warnings += _truncation_warnings(table, source) if unit == "us" else ()
         if format == "parquet" and INTERVAL in table.schema.types:
             table = _with_durations(table, parquet.read_metadata(source.path).schema, reading)
         if format == "parquet" and re.search("map<.*tz=UTC", str(table.schema.types)):
@@ -276,7 +276,7 @@ def _wraps_around(coarse: Any, fine: Any) -> bool:
     return False
 
 
-def _cut_times(table: Any, source: Source) -> Iterator[str]:
+def _truncation_warnings(table: Any, source: Source) -> Iterator[str]:
     """Warn of each INT96 column that lost nanoseconds; overflow affects both readings alike."""
     fine = _read_parquet(source, "ns")
     for name, own, other in zip(table.column_names, table.columns, fine.columns, strict=True):

@@ -179,11 +179,11 @@ def write(
     ) as error:
         reason = getattr(error, "strerror", None) or error
         if isinstance(error, pa.ArrowNotImplementedError) and style.format == "parquet":
-            reason = next(_beyond_parquet(frame), reason)
+            reason = next(_parquet_type_errors(frame), reason)
         raise TableError(f"Could not write {shown}: {reason}.") from error
 
 
-def _beyond_parquet(frame: pd.DataFrame) -> Iterator[str]:
+def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
     """Yield an error message for each column whose type Parquet does not support."""
     for name in frame:
         try:

@@ -99,7 +99,7 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
         if findings[check].counts["rows"]:
             filled = _prerequisites(part)
             findings |= {each: findings[check] for own, each in postponed if own in filled}
-    return result, _settle(query, findings)
+    return result, _replay_on_probes(query, findings)
 
 
 def _prerequisites(query: Query) -> set[Query]:
@@ -139,7 +139,7 @@ def judge(
     return evidence
 
 
-def _settle(query: Query, findings: dict[Check, Evidence]) -> Verdict:
+def _replay_on_probes(query: Query, findings: dict[Check, Evidence]) -> Verdict:
     """Replay the steps on probes, now that it is known where empty cells arise."""
     verdict = Verdict()
     probes: dict[Query, pd.DataFrame] = {}
