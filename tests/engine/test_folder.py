@@ -510,6 +510,42 @@ async def test_the_users_joblib_keeps_its_own_workers(launch, root):
         joblib.externals.loky.get_reusable_executor().shutdown()
 
 
+@pytest.mark.starts("python")
+@pytest.mark.integration
+async def test_joblib_gets_an_edited_module(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    try:
+        for version in (1, 2):
+            (root / "own_code.py").write_text(f"def where():\n    return {version}")
+            os.utime(root / "own_code.py", (time.time() + version,) * 2)
+            flow = await launch("", python("result", JOBLIB), shares_modules=True)
+            assert await flow.ask() == version
+    finally:
+        sys.modules["joblib.externals.loky"].get_reusable_executor().shutdown()
+
+
+@pytest.mark.starts("python")
+@per_thread
+@pytest.mark.integration
+async def test_joblib_in_a_subfolder_does_not_import_the_users_module(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    (root / "own_code.py").write_text("raise KeyError")
+    (root / "a" / "own_code.py").write_text("def where():\n    return 'a'")
+    assert await (await launch("a", python("result", JOBLIB, run_in="thread"))).ask() == "a"
+
+
+async def test_the_flows_module_comes_before_others_of_the_project(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root / "b[1]")
+    import own_code
+
+    (root / "b[1]" / "data.py").write_text("PLACE = 'b'")
+    (root / "a" / "data").mkdir()
+    code = "[importlib.import_module(name).PLACE for name in ('own_code', 'data')]"
+    flow = await launch("a", python(code, "import importlib"))
+    assert (await flow.ask(), flow.logs, own_code.PLACE) == (["a", "b"], [], "b")
+    del sys.modules["data"]
+
+
 @pytest.mark.parametrize("has_bytecode", [True, False])
 async def test_a_module_that_was_saved_before_its_import_stays(
     launch, root, monkeypatch, has_bytecode

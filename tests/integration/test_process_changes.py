@@ -104,6 +104,16 @@ with distributed.Client(processes=False, n_workers=1, dashboard_address=None):
     assert changes(before) == [], changes(before)
 """
 
+COPIED_FUNCTIONS = """
+import importlib, pathlib
+pathlib.Path("late.py").write_text("from importlib import import_module\\nown_open = open")
+run = start("a")
+sys.path.insert(0, "")
+import late
+run.stop()
+assert (late.own_open, late.import_module) == (open, importlib.import_module)
+"""
+
 IDLE_TABLE_LIBRARIES = """
 import polars, pyarrow.fs
 def functions():
@@ -136,6 +146,7 @@ def root(tmp_path):
         INTERRUPT + ONE_RUN,
         LIBRARIES,
         IDLE_TABLE_LIBRARIES,
+        COPIED_FUNCTIONS,
     ],
     ids=[
         "one run",
@@ -145,6 +156,7 @@ def root(tmp_path):
         "an interrupt in a node",
         "Dask, SQLite and a schema",
         "pyarrow and polars",
+        "a module that copies a function",
     ],
 )
 def test_a_fresh_interpreter_is_unchanged(root, code):
@@ -170,6 +182,15 @@ file.write_text("RATE = 3\\ndef gross(x):\\n    return x * RATE + 30\\n")
 os.utime(file, (time.time() + 2,) * 2)
 assert flow.call({})["payload"] == shell.user_ns["gross"](1) == 33
 assert sys.modules["vat"] is module
+pathlib.Path("shop.py").write_text("from vat import RATE")
+shell.run_cell("import shop").raise_error()
+flow = vgd.Flow()
+flow.inject().python("import shop; return {'payload': shop.RATE}").debug()
+assert flow.call({})["payload"] == 3
+file.write_text("RATE = 4")
+os.utime(file, (time.time() + 4,) * 2)
+shell.run_cell("pass")
+assert flow.call({})["payload"] == shell.user_ns["shop"].RATE == 4
 """
 
 

@@ -145,14 +145,14 @@ class SearchPath:
             if rest and entry == rest[0]:
                 is_first = False
                 del rest[0]
-            elif self._is_in_project(path := Path(os.path.normpath(self.folders[0] / entry))):
+            elif self.is_in_project(path := Path(os.path.normpath(self.folders[0] / entry))):
                 (first if is_first else last).append(path)
             elif str(path) not in sys.path:
                 sys.path.insert(0 if is_first else len(sys.path), str(path))
         self.first, self.last = first, last
         return True
 
-    def _is_in_project(self, path: Path) -> bool:
+    def is_in_project(self, path: Path) -> bool:
         """Return whether a folder has the user's own code; packages load once for each process."""
         roots = (self.folders[0].parent, *self.folders[1:])
         is_near = path in self.folders[0].parents or any(map(path.is_relative_to, roots))
@@ -199,8 +199,9 @@ class FolderModules:
         self._loading: set[str] = set()
         self._stamps: dict[Path, tuple[int, int] | None] = {}
         self.builtins = {**vars(builtins), "__import__": self._import}
-        for former in folders[1:]:  # a notebook may have imported its own module of the same name
-            for name in imported_from(former):
+        on_path = filter(self.search_path.is_in_project, map(Path, self.search_path.of_process()))
+        for other in {*folders[1:], *on_path}:  # the user may have imported a module of that name
+            for name in imported_from(other):
                 if any(stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
                     aliases.publish(name)
 
@@ -243,7 +244,7 @@ class FolderModules:
         # a folder without __init__.py counts only if there is no module of that name
         home, spec = min(specs, key=lambda each: each[1].loader is None)
         is_chosen = home in first and spec.loader is not None
-        if not is_chosen and self._is_installed(name, or_on_path=home not in (*first, *last)):
+        if not is_chosen and self._is_hidden(spec, home):
             if spec.loader is not None and home == own:
                 self._warn(
                     f"{spec.origin} was not imported because an installed package or a module on "
@@ -259,12 +260,17 @@ class FolderModules:
             )
         return home
 
-    def _is_installed(self, name: str, *, or_on_path: bool) -> bool:
-        own = {*self._folders, *self.search_path.first, *self.search_path.last}
+    def _is_hidden(self, spec: machinery.ModuleSpec, home: Path) -> bool:
+        """Return whether a module of the process takes precedence over the one in a folder."""
+        name, added = spec.name, {*self.search_path.first, *self.search_path.last}
+        own = {*self._folders, *added}
         others = [
             e for e in self.search_path.of_process() if e and not {Path(e), Path(e).resolve()} & own
         ]
-        others = others if or_on_path else list(filter(_is_installation, others))
+        if home in added:
+            others = list(filter(_is_installation, others))
+        elif home == self._folders[0] and spec.loader is not None:
+            others = [e for e in others if not self.search_path.is_in_project(Path(e))]
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))
         return machinery.PathFinder.find_spec(name, others) is not None or any(
             finder.find_spec(name, None) for finder in finders if hasattr(finder, "find_spec")
@@ -465,10 +471,13 @@ def _modules_with(name: str) -> FolderModules | None:
 def _modules_of_thread(name: str) -> FolderModules | None:
     """Find the run whose node has started this thread, as process pools do, by its directory."""
     modules = _in_this_directory(tuple(_alias_users.get(name, ())))
-    # cloudpickle sends what it cannot find by value, which joblib's shared workers need
-    frames = traceback.walk_stack(sys._getframe()) if modules else ()
-    is_by_value = any(frame.f_globals.get("__package__") == "cloudpickle" for frame, _ in frames)
-    return None if is_by_value else modules
+    return None if modules is None or _is_in_cloudpickle() else modules
+
+
+def _is_in_cloudpickle() -> bool:
+    """Return whether cloudpickle is the caller; it sends what it cannot find by value."""
+    frames = traceback.walk_stack(sys._getframe())
+    return any(frame.f_globals.get("__package__") == "cloudpickle" for frame, _ in frames)
 
 
 def _in_this_directory(users: Iterable[Aliases]) -> FolderModules | None:
@@ -505,7 +514,7 @@ class _Alias(ModuleType):
             if attribute == "__spec__":  # the import system reads it, also of a module that failed
                 return getattr(modules.get(name), attribute, None)
             return getattr(modules.load(name), attribute)
-        own = _process_module(name, may_import=attribute == "__all__" or attribute[:2] != "__")
+        own = _process_module(name, may_import=attribute[:2] != "__" and not _is_in_cloudpickle())
         if own is not None:
             return getattr(own, attribute)
         return super().__getattribute__(attribute)

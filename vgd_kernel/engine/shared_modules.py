@@ -14,6 +14,8 @@ from importlib.util import cache_from_source
 from pathlib import Path
 from types import ModuleType
 
+from vgd_kernel.system import patches
+
 
 def stamp_of(file: Path) -> tuple[int, int] | None:
     try:
@@ -42,6 +44,7 @@ class SharedModules:
         self._folder = folder
         self._seen: dict[str, tuple[object, float]] = {}  # the spec, and when it was current
         self._count = 0
+        self._newest_s = 0.0
 
     def note_imports(self) -> None:
         """Remember the modules that a node has just imported."""
@@ -60,13 +63,29 @@ class SharedModules:
             for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
                 cached.unlink(missing_ok=True)
         importlib.invalidate_caches()
-        is_current = not edited or _autoreload([name for name in files if files[name] in edited])
+        # %autoreload has already handled these before the cell, but not their importers
+        reloaded = [
+            files[name]
+            for name, (_, current_s) in self._seen.items()
+            if name in files and _modified_s(files[name]) > current_s
+        ]
+        is_current = _autoreload(_with_importers(files, [*edited, *reloaded]))
         stale = [] if is_current else _with_importers(files, edited)
+        if "joblib" in sys.modules:
+            self._refresh_workers(files.values())
         replaced_modules.update(stale)
         for name in stale:
             sys.modules.pop(name, None)
         self._seen, self._count = {}, 0
         self.note_imports()
+
+    def _refresh_workers(self, imported: Iterable[Path]) -> None:
+        """Replace joblib's workers after an edit, also of a module that only they import."""
+        files = (*imported, *self._folder.glob("*.py"), *self._folder.glob("*/__init__.py"))
+        newest_s = max(map(_modified_s, files), default=0.0)
+        if newest_s > (self._newest_s or _started_s()):
+            self._newest_s = newest_s
+            patches.retire_joblib_workers()
 
     def _is_edited(self, name: str, file: Path, warn: Callable[[str], None]) -> bool:
         spec, current_s = self._seen.get(name, (None, 0.0))
@@ -75,10 +94,8 @@ class SharedModules:
             return modified_s > current_s
         if file.suffix != ".py":
             return False
-        import psutil  # type: ignore[import-untyped]  # it has no types
-
         # The user has imported it at an unknown time, but an import updates the bytecode.
-        if modified_s <= max(_compiled_s(file), psutil.Process().create_time()):
+        if modified_s <= max(_compiled_s(file), _started_s()):
             return False
         if _is_newer_than_bytecode(file):
             return True
@@ -95,6 +112,12 @@ replaced_modules: set[str] = set()
 """The shared modules that were loaded again; a notebook may still have their old functions."""
 
 
+def _started_s() -> float:
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    return float(psutil.Process().create_time())
+
+
 def _compiled_s(file: Path) -> float:
     return _modified_s(Path(cache_from_source(str(file))))
 
@@ -103,16 +126,23 @@ def _is_newer_than_bytecode(file: Path) -> bool:
     return not sys.dont_write_bytecode and 0 < _compiled_s(file) < _modified_s(file)
 
 
-def _autoreload(names: Iterable[str]) -> bool:
+def _autoreload(names: Sequence[str]) -> bool:
     """Let ``%autoreload`` update modules if it tracks them; it loses those that are replaced."""
     try:
         magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
-        is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
+        reloader = magics._reloader
     except (KeyError, AttributeError):
         return False
-    if is_tracked:
-        magics.autoreload("")
-    return is_tracked
+    if not names or not all(name in reloader.modules_mtimes for name in names):
+        return False
+    magics.autoreload("")
+    superreload = sys.modules[type(reloader).__module__].superreload
+    try:
+        for name in names if len(names) > 1 else ():  # sys.modules has importers last
+            superreload(sys.modules[name], importlib.reload, reloader.old_objects)
+    except Exception:  # noqa: BLE001 - the flow's own import reports it
+        return False
+    return True
 
 
 def _spec_of(name: str) -> object:
@@ -126,6 +156,8 @@ def _modified_s(file: Path) -> float:
 
 def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:
     """Return the edited modules, the rest of their packages, and all that may import those."""
+    if not edited:
+        return []
     words: dict[str, set[str]] = {}
     for name, file in files.items():
         text = file.read_text("utf-8", "replace") if file.is_file() else ""

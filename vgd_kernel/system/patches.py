@@ -102,6 +102,17 @@ def _replaced(owner: object, name: str, replacement: object) -> Iterator[None]:
 
 
 @contextmanager
+def _replaced_function(owner: object, name: str, replacement: object) -> Iterator[None]:
+    """Like `_replaced`, and restore it in modules that have copied it, as `tarfile` does `open`."""
+    original, earlier = getattr(owner, name), set(sys.modules)
+    with _replaced(owner, name, replacement):
+        yield
+    for module in map(sys.modules.get, sys.modules.copy().keys() - earlier):
+        names = vars(module) if type(module) is ModuleType else {}
+        names.update({key: original for key, value in names.copy().items() if value is replacement})
+
+
+@contextmanager
 def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
     """Pass the relative paths of `open` and `io.open`, with the mode, through a function.
 
@@ -121,8 +132,8 @@ def redirected_open(resolve: Callable[[str, str], str]) -> Iterator[None]:
     # like the built-in function, a partial does not become a method in a class
     wrappers = {f: update_wrapper(partial(redirect, f), f) for f in (builtins.open, io.open)}
     with (
-        _replaced(builtins, "open", wrappers[builtins.open]),
-        _replaced(io, "open", wrappers[io.open]),
+        _replaced_function(builtins, "open", wrappers[builtins.open]),
+        _replaced_function(io, "open", wrappers[io.open]),
     ):
         yield
 
@@ -284,7 +295,7 @@ def _wrapped(owner: object, name: str, call: Callable[..., Any]) -> AbstractCont
     def wrapper(*arguments: Any, **named: Any) -> Any:
         return call(original, *arguments, **named)
 
-    return _replaced(owner, name, wrapper)
+    return _replaced_function(owner, name, wrapper)
 
 
 @contextmanager
@@ -367,6 +378,18 @@ def joblib_workers(
     for executor, *_ in tuple(pools.values()):
         if executor is not None:
             executor.shutdown(wait=False)
+
+
+def retire_joblib_workers() -> None:
+    """Have joblib start new workers for its next call.
+
+    Condition: a module that a run shares with the process has been edited. Reason: the workers
+    keep the old code. Their pool is not shut down, because the user's code may be using it.
+    """
+    loky: Any = sys.modules.get("joblib.externals.loky.reusable_executor")
+    if getattr(loky, "_executor", None) is not None:
+        with loky._executor_lock:
+            loky._executor = None
 
 
 @contextmanager
