@@ -63,6 +63,28 @@ def test_the_package_is_there_under_the_name_vgd(kernel: BlockingKernelClient) -
     assert text.split() == [version("visualgriddev"), "Flow"]
 
 
+def test_the_output_of_a_run_follows_it_until_it_stops(kernel: BlockingKernelClient) -> None:
+    def next_update() -> str:
+        while (message := kernel.get_iopub_msg(timeout=60))["msg_type"] != "update_display_data":
+            pass
+        return str(message["content"]["data"]["text/html"])
+
+    code = (
+        "f = vgd.Flow('x'); f.inject(name='go').read_table('missing.csv').report('X')\n"
+        "run = f.run(); run"
+    )
+    (shown,) = execute(kernel, code)[1]
+    assert all("(as of 20" in shown[kind] for kind in ("text/plain", "text/html"))
+    kernel.execute("run.send('go')")
+    while "</b> failed" not in (html := next_update()):
+        assert "(as of" in html
+    assert "missing.csv" in html
+    execute(kernel, "f.stop(); g = vgd.Flow('y'); g.inject(once=True).delay(600); g.run()")
+    kernel.execute("g.stop()")
+    while "</b> stopped" not in (html := next_update()):
+        assert "(as of" in html
+
+
 def test_starting_loads_nothing_heavy_and_no_file_that_has_the_name_of_a_module(
     tmp_path: Path,
 ) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from datetime import datetime
 from html import escape
 from typing import Any
 
@@ -25,6 +26,9 @@ COLORS = {
 """The color of each state. Other states use `PENDING`."""
 
 PENDING = "#ef6c00"
+
+ONGOING = ("ready", "running", "listening", "degraded")
+"""States that are shown with the time, because a saved output outlasts them."""
 
 CLEAR = "rgba(0,0,0,0)"
 """The background of figures, so that they suit light and dark themes."""
@@ -59,7 +63,7 @@ def card(
         rows: The table rows. Values in the `STATE` column get a colored dot.
     """
     dot = _dot("failed" if has_error else state)
-    parts = [f"<div>{dot}<b>{escape(title)}</b> {escape(state)}</div>"]
+    parts = [f"<div>{dot}<b>{escape(title)}</b> {escape(state + as_of(state))}</div>"]
     if about:
         parts.append(f"<div>{escape(about)}</div>")
     parts += (f"<div>{escape(line)}</div>" for line in lines)
@@ -75,6 +79,12 @@ def card(
         head = "".join(f"<th>{escape(column)}</th>" for column in heads)
         parts.append(f"<table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table>")
     return f"<div>{''.join(parts)}</div>"
+
+
+def as_of(state: str) -> str:
+    """Return the current time as a suffix for an `ONGOING` state, and nothing for others."""
+    now = datetime.now().astimezone()
+    return f" (as of {now:%Y-%m-%d %H:%M:%S %Z})" if state in ONGOING else ""
 
 
 def label_of(document: FlowDocument, id: str) -> str:

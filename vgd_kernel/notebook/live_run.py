@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import atexit
 import contextlib
+import contextvars
 import itertools
 import json
 import logging
@@ -45,7 +46,7 @@ from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import job_flows, node_values
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError
-from vgd_kernel.notebook.cards import card, label_of
+from vgd_kernel.notebook.cards import as_of, card, label_of
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
@@ -69,6 +70,9 @@ _TIMED_FOR_MEDIAN = 20
 
 _IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
 """How long `LiveRun.output` waits by default for an idle flow, and then for a first value."""
+
+_OUTPUT_REFRESH_S = 0.5
+"""How often a run that a cell shows checks whether its verdict has changed."""
 
 MAX_ROWS = 12
 """The number of nodes in a run's summary table. The busiest nodes are shown."""
@@ -113,6 +117,8 @@ class LiveRun(ExtendedRun):
         self._events = kept
         self._running = True
         self._pump: asyncio.Task[None] | None = None
+        self._output_task: asyncio.Task[None] | None = None
+        self._output_verdict: Verdict | None = None
         self._on_stop: Callable[[], None] | None = None
         self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
         self._warned_of_limit: set[str | None] = set()
@@ -225,11 +231,12 @@ class LiveRun(ExtendedRun):
 
     def verdict(self) -> Verdict:
         """Return whether the flow is ready, running, listening, finished, failed or stopped."""
-        if self._running:
-            return engine_loop().call(self._run.verdict)
+        return engine_loop().call(self._verdict) if self._running else self._verdict()
+
+    def _verdict(self) -> Verdict:
         verdict = self._run.verdict()
         has_ended = verdict.state in ("finished", "failed")
-        return verdict if has_ended else replace(verdict, state="stopped")
+        return verdict if self._running or has_ended else replace(verdict, state="stopped")
 
     def send(self, node: str | NodeId, msg: Message | Any = None) -> None:
         """Send a message to a node. As with a queue, the flow gets your objects, not copies.
@@ -689,6 +696,9 @@ class LiveRun(ExtendedRun):
         self._calls.stop()
         self.inspection.end(self._run)
         await self._run.stop()
+        if self._output_task is not None:
+            self._output_task.cancel()
+            self._update_output()
         if self._pump is not None:
             self._pump.cancel()
             with contextlib.suppress(asyncio.CancelledError):
@@ -769,6 +779,9 @@ class LiveRun(ExtendedRun):
         return joined_warnings("\n".join(e.text for e in events if is_step_warning(self._run, e)))
 
     def __repr__(self) -> str:
+        return self._summary(self._state())
+
+    def _summary(self, state: str) -> str:
         counted = self._run.counters().values()
         received = sum(node.received for node in counted)
         errors = sum(node.errors for node in counted)
@@ -777,23 +790,64 @@ class LiveRun(ExtendedRun):
         more = f"; {left_out} skipped, see flow.check()" if left_out else ""
         more += f". {warned}" if (warned := self._step_warnings()) else ""
         counts = f"{received} message{'s' * (received != 1)}, {errors} error{'s' * (errors != 1)}"
-        return f"<LiveRun {name} {self._state()}: {counts}{more}>"
+        return f"<LiveRun {name} {state}: {counts}{more}>"
+
+    def _ipython_display_(self) -> None:
+        """Show the card, and update it whenever the verdict changes."""
+        from IPython.display import display
+
+        display(engine_loop().call(self._output), raw=True, display_id=self._run.id)
+        if notebook_shell() is not None:
+            engine_loop().call(self._start_output_task)
+
+    def _start_output_task(self) -> None:
+        if self._output_task is None:
+            # Without this cell's context, updates belong to the cell that runs at the time.
+            # Papermill and nbconvert ignore the messages of cells that have ended.
+            self._output_task = asyncio.create_task(
+                self._follow_verdict(), context=contextvars.Context()
+            )
+
+    async def _follow_verdict(self) -> None:
+        while self._running:
+            await asyncio.sleep(_OUTPUT_REFRESH_S)
+            self._update_output()
+
+    def _update_output(self) -> None:
+        from IPython.display import update_display
+
+        shown, verdict = self._output_verdict, self._verdict()
+        if shown is not None and shown.reason == verdict.reason:
+            # every update modifies the notebook, so a listening flow gets none for its messages
+            is_serving = (shown.state, verdict.state) == ("listening", "running")
+            if is_serving or str(shown) == str(verdict):
+                return
+        update_display(self._output(), raw=True, display_id=self._run.id)
+
+    def _output(self) -> dict[str, str]:
+        """Return the MIME bundle of a cell's output. Call it on the engine's thread."""
+        verdict = self._output_verdict = self._verdict()
+        summary = self._summary(str(verdict).lower() + as_of(verdict.state))
+        return {"text/plain": f"{summary}\n{verdict.reason}".strip(), "text/html": self._card()}
 
     def _repr_html_(self) -> str:
-        by_node = engine_loop().call(self._run.metrics)
+        return engine_loop().call(self._card)
+
+    def _card(self) -> str:
+        by_node, verdict = self._run.metrics(), self._verdict()
         busy = sorted(by_node.items(), key=lambda item: item[1].received, reverse=True)
         rows = (
             (label_of(self.document, id), node.received, node.errors, _median(node))
             for id, node in busy[:MAX_ROWS]
             if node.received
         )
-        faults = failures(engine_loop().call(self._run.faults)) if self._running else []
-        state = self._state()
+        faults = failures(self._run.faults()) if self._running else []
+        state = str(verdict).lower()
         state = "degraded" if faults and state != "failed" else state
         failed = [e for e in tuple(self._events) if isinstance(e, LogRecord) and e.level == "error"]
         about = f"{label_of(self.document, failed[-1].node)}: {failed[-1].text}" if failed else ""
         about = about or "\n".join(str(p) for p in self._run.problems if p.severity == "error")
-        about = about or summarize(faults) or self.verdict().reason
+        about = about or summarize(faults) or verdict.reason
         columns = ("node", "received", "errors", "p50")
         name = self._run.options.name or "flow"
         return card(
