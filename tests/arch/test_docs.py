@@ -13,6 +13,7 @@ from pathlib import Path
 import pytest
 from docs import build, notebooks
 from docs.tables import anchor
+from nbformat import reads, v4
 from traitlets.config import Config
 from vgd_server.routes import templates
 
@@ -92,6 +93,28 @@ def test_every_node_entry_has_its_method_and_parameters(pages: Path) -> None:
     everything = "\n".join(file.read_text("utf-8") for file in (pages / "reference").rglob("*.md"))
     common = everything.partition("## Common parameters")[2].partition("\n#")[0]
     assert all(f"| `{each.name}` |" in common for each in ANNOTATIONS)
+
+
+def test_the_sidebar_starts_with_installation_and_has_each_page_once() -> None:
+    listed = re.findall(r"^notebooks/.*", build.sidebar(()), re.M)
+    files = [*notebooks.guide(), *notebooks.topics(), notebooks.FOLDER / "reference/README.md"]
+    assert listed[0] == "notebooks/reference/installation"
+    assert sorted(listed) == sorted(f.relative_to(ROOT).with_suffix("").as_posix() for f in files)
+
+
+def test_a_page_describes_its_diagrams_and_omits_the_warnings_of_the_build() -> None:
+    warning = v4.new_output("stream", text="No server is running for /tmp/a, so a private one…\n")
+    data = {"image/svg+xml": "<svg/>", "text/plain": repr(Flow("sales"))}
+    cell = v4.new_code_cell(outputs=[warning, diagram := v4.new_output("display_data", data)])
+    notebooks.for_page(page := v4.new_notebook(cells=[cell]))
+    assert page.cells[0].outputs == [diagram]
+    assert 'the flow "sales"' in page.cells[0].metadata["mystnb"]["image"]["alt"]
+
+
+def test_the_pipeline_guide_shows_the_code_of_its_first_step() -> None:
+    guide = reads((notebooks.FOLDER / "24_notebook_workflows.ipynb").read_text("utf-8"), 4)
+    step = reads((notebooks.FOLDER / "pipeline/extract.ipynb").read_text("utf-8"), 4)
+    assert any(step.cells[-1].source in cell.source for cell in guide.cells)
 
 
 def test_the_index_of_the_reference_lists_every_page() -> None:

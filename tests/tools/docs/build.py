@@ -12,6 +12,7 @@ import gc
 import re
 import shutil
 import sys
+from collections.abc import Iterable
 from pathlib import Path
 
 ROOT = Path(__file__).parents[3]
@@ -40,28 +41,29 @@ TEXTS = (
 
 REFERENCE = (commands, python_api, rest, facts, errors)
 
-CONTENTS = """
-```{{toctree}}
-:hidden:
-:caption: Guide
-{guide}
-```
-```{{toctree}}
-:hidden:
-:caption: Reference
-{reference}
-```
-```{{toctree}}
-:hidden:
-:caption: Nodes and APIs
-{generated}
-```
-```{{toctree}}
-:hidden:
-:caption: Project
-{project}
-```
-"""
+
+def linked_pages(text: str) -> list[str]:
+    """Return the pages that a Markdown text links to, in order and without their suffixes."""
+    return re.findall(r"\]\(([\w/-]+)\.(?:md|ipynb)\)", text)
+
+
+def sidebar(generated: Iterable[str]) -> str:
+    """Return the tables of contents, in the order of the README and of the reference's index."""
+    table = (ROOT / "README.md").read_text("utf-8").partition("| Reader | Pages |")[2]
+    rows = re.findall(r"^\| (\w[^|]*) \| (.*) \|$", table, re.MULTILINE)
+    sections = {reader: linked_pages(links) for reader, links in rows}
+    index = (notebooks.FOLDER / "reference/README.md").read_text("utf-8")
+    topics = linked_pages(index)
+    sections["Reference"] = [f"notebooks/reference/{name}" for name in topics]
+    sections["Nodes and APIs"] = [name.removesuffix(".md") for name in generated]
+    contributor = sections.pop("Contributor")
+    sections["Project"] = [*contributor, *(name.removesuffix(".md") for name in TEXTS)]
+    contents, listed = "", set[str]()
+    for caption, pages in sections.items():
+        entries = "\n".join(page for page in dict.fromkeys(pages) if page not in listed)
+        contents += f"\n```{{toctree}}\n:hidden:\n:caption: {caption}\n{entries}\n```\n"
+        listed.update(pages)
+    return contents
 
 
 def write_sources(folder: Path) -> None:
@@ -72,16 +74,7 @@ def write_sources(folder: Path) -> None:
     pictures = {f"reference/{name}": text for name, text in nodes.pictures()}
     charts = [file.relative_to(ROOT).as_posix() for file in ROOT.glob("tests/bench/results/*.svg")]
     written = {name: (ROOT / name).read_text("utf-8") for name in (*TEXTS, *charts)}
-    contents = CONTENTS.format(
-        guide="\n".join(f"notebooks/{file.stem}" for file in notebooks.guide()),
-        reference="\n".join(
-            f"notebooks/reference/{name}"
-            for name in ("README", *(file.stem for file in notebooks.topics()))
-        ),
-        generated="\n".join(name.removesuffix(".md") for name in generated),
-        project="\n".join(name.removesuffix(".md") for name in TEXTS),
-    )
-    written["index.md"] = (ROOT / "README.md").read_text("utf-8") + contents
+    written["index.md"] = (ROOT / "README.md").read_text("utf-8") + sidebar(generated)
     for name, text in {**generated, **pictures, **written}.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text, "utf-8")
@@ -125,7 +118,9 @@ def main() -> int:
         return build(arguments.output.resolve(), run=False, builder="dummy")
     failed = build(arguments.output.resolve(), run=not arguments.as_they_are)
     if not failed:
-        print(f"The site: {arguments.output.resolve() / 'index.html'}")
+        site = arguments.output.resolve()
+        print(f"The site: {site / 'index.html'}")
+        print(f"For excerpts in search results: python3 -m http.server -b 127.0.0.1 -d {site}")
     return failed
 
 

@@ -22,6 +22,7 @@ html_title = "VisualGridDev"
 html_static_path = ["static", str(Path(plotly.__file__).parent / "package_data/plotly.min.js")]
 html_css_files = ["site.css"]
 html_favicon = "static/favicon.svg"
+html_search_scorer = str(Path(__file__).with_name("search_scorer.js"))
 html_show_sphinx = False
 html_copy_source = False
 pygments_style = "friendly"

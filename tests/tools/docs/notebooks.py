@@ -27,6 +27,11 @@ WIDGET = "application/vnd.jupyter.widget-view+json"
 SHOWN = {"text/html", "text/plain", "image/svg+xml", "image/png"}
 """Kinds of output that a page can show."""
 
+BUILD_NOISE = re.compile(
+    r"^No server is running for .*\n?|/\S*/ipykernel_\d+/\d+\.py:\d+: ", re.MULTILINE
+)
+"""Output that comes from running the guide in a temporary folder, without JupyterLab."""
+
 SCRIPTS = """<script src="../_static/plotly.min.js"></script>
 <script src="../_static/figures.js"></script>
 """
@@ -60,6 +65,10 @@ def write(folder: Path, *, kept: Path | None) -> None:
     for file, page in zip(guide(), pages, strict=True):
         for_page(page)
         nbformat.write(page, folder / file.name)
+    for file in FOLDER.glob("pipeline/*.ipynb"):
+        step = nbformat.read(file, as_version=4)
+        step.metadata["orphan"] = True  # the guide links to it, and the sidebar does not
+        nbformat.write(step, folder / "pipeline" / file.name)
 
 
 def platform_state() -> bytes:
@@ -101,7 +110,9 @@ def for_page(notebook: Any) -> None:
     scripts = SCRIPTS
     for cell in notebook.cells:
         if "outputs" in cell:
-            cell.outputs = [output for output in cell.outputs if not is_bar(output)]
+            for stream in (output for output in cell.outputs if "text" in output):
+                stream.text = BUILD_NOISE.sub("", stream.text)
+            cell.outputs = [o for o in cell.outputs if not is_bar(o) and o.get("text") != ""]
         for output in cell.get("outputs", ()):
             data = output.get("data", {})
             if FIGURE in data:
@@ -110,8 +121,17 @@ def for_page(notebook: Any) -> None:
                     f'{scripts}<div class="vgd-figure" data-figure="{figure}"></div>'
                 )
                 scripts = ""
+            if data.keys() & {"image/svg+xml", "image/png"}:
+                cell.metadata["mystnb"] = {"image": {"alt": alt_text(data.get("text/plain", ""))}}
             for unknown in data.keys() - SHOWN:
                 del data[unknown]
+
+
+def alt_text(plain: str) -> str:
+    """Return the alternative text of an image, given the plain text of the same output."""
+    if flow := re.match(r'<Flow (".*?"): (\d+ nodes?)', plain):
+        return f"Diagram of the flow {flow[1]}, with {flow[2]}"
+    return "The image that the code above shows"
 
 
 def is_bar(output: Any) -> bool:

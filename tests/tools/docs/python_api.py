@@ -26,8 +26,8 @@ def pages() -> Iterator[tuple[str, str]]:
     parts = [
         "# Python API",
         "These are the names in `vgd_kernel`, followed by the types that their methods return. The "
-        "*VGD* kernel imports the package as `vgd`. The methods that add nodes are listed under "
-        "[Nodes](nodes/index.md).",
+        "kernel *VGD (Python 3)* imports the package as `vgd`. The methods that add nodes are "
+        "listed under [Nodes](nodes/index.md).",
     ]
     public = {name: getattr(vgd_kernel, name) for name in vgd_kernel.__all__}
     for name, found in (public | {cls.__name__: cls for cls in RETURNED}).items():

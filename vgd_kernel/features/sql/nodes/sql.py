@@ -131,7 +131,8 @@ class Sql(NodeWithCredentials):
 
     A server is named by its SQLAlchemy URL, which is stored as a secret:
     `postgresql://USER:PASSWORD@HOST/NAME`, or `mysql://…` for MariaDB and MySQL. Other servers need
-    their driver installed, and are not tested.
+    their driver installed, and are not tested. In code, write the password as `${secret:NAME}`,
+    and store it with `vgd secret set NAME`.
 
     **Input**: values come from `msg.params`, or else from `payload`, and never become part of the
     SQL. `:name` takes them from an object, `?` from a list; a single placeholder also takes a
