@@ -67,7 +67,7 @@ async def test_what_is_counted_is_the_same_as_what_is_looked_up(flow, node, seed
             await bench.send(rng.choice(names), *({} for _ in range(rng.choice((1, 1, 30)))))
             if step % 10 == 9:
                 await bench.run.deploy(FlowDocument(entries()), "nodes")
-            tally.look()
+            tally.poll()
             assert tally.counts == bench.run.counters()
 
 
@@ -81,9 +81,9 @@ async def test_a_source_that_is_wired_to_nothing_is_found_within_a_round(flow, n
     entries = [*chains(node, 100), node("source", [], type="code")]
     async with flow(entries, code={"source": source}) as bench:
         tally = bench.run.tally()
-        tally.look()
+        tally.poll()
         kept[0].send({})  # as a socket does: nothing is queued
-        found = [tally.look() for _ in range(POLLS_PER_ROUND + 1)]
+        found = [tally.poll() for _ in range(POLLS_PER_ROUND + 1)]
         assert {"source"} in found
         tally.close()
         await bench.send("n1.0", {})

@@ -47,11 +47,11 @@ def test_what_is_there_is_looked_at_no_more_until_as_much_was_replaced_often_eno
     Cycle(gone)
     for _ in range(SWEEP_EACH):
         spared.freeze_deployed(10, 10)
-        spared.look()
+        spared.collect_if_due()
         assert gone == []
     spared.freeze_deployed(1, 10)
     assert gone == []  # the deployment is not held up
-    spared.look()
+    spared.collect_if_due()
     assert gone == ["gone"]
 
 
@@ -65,14 +65,14 @@ async def test_garbage_is_collected_when_it_is_worth_it_and_the_queue_is_short(s
     waiting = SHORT_QUEUE
     spared.begin(lambda: waiting)
     Cycle(gone)
-    spared.look()
+    spared.collect_if_due()
     assert gone == []
     kept = containers()
     waiting = SHORT_QUEUE + 1
-    spared.look()
+    spared.collect_if_due()
     assert gone == []
     waiting = 0
-    spared.look()
+    spared.collect_if_due()
     assert gone == ["gone"]
     assert kept
 
@@ -86,7 +86,7 @@ async def test_garbage_that_had_become_old_is_collected_in_the_end(spared):
     del cycle
     for _ in range(FULL_EACH):
         kept = containers()
-        spared.look()
+        spared.collect_if_due()
         del kept
     assert gone == ["gone"]
 
@@ -95,7 +95,7 @@ async def test_garbage_that_had_become_old_is_collected_in_the_end(spared):
 async def test_it_looks_again_and_again(spared, monkeypatch):
     looks = asyncio.Event()
     monkeypatch.setattr(gc_control, "CHECK_S", 0)
-    monkeypatch.setattr(spared, "look", looks.set)
+    monkeypatch.setattr(spared, "collect_if_due", looks.set)
     spared.begin(int)
     for _ in range(2):
         await asyncio.wait_for(looks.wait(), 60)
@@ -122,6 +122,6 @@ async def test_memory_of_something_large_is_given_back_once_when_the_queue_is_sh
     spared.begin(lambda: waiting)
     given.clear()
     waiting = 0
-    spared.look()
-    spared.look()
+    spared.collect_if_due()
+    spared.collect_if_due()
     assert given == [0]

@@ -110,7 +110,7 @@ async def test_a_source_waits_until_half_is_worked_off(flow, node):
 
     def look(ctx):
         def receive(msg):
-            waiting.append(ctx._world.limits.of("tab").queued)
+            waiting.append(ctx._components.limits.of("tab").queued)
 
         return receive
 
@@ -321,6 +321,6 @@ async def test_a_long_queue_below_its_limit_is_not_counted(flow, node, monkeypat
 async def test_the_error_is_a_queue_full_error(flow, node):
     async with flow([tab(1, "fail"), node("a")]) as bench:
         seen = []
-        bench.run._world.reports.error = lambda node, error, msg: seen.append(type(error))
+        bench.run._components.reports.error = lambda node, error, msg: seen.append(type(error))
         await bench.send("a", {}, {}, {})
         assert seen == [QueueFullError]

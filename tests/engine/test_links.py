@@ -44,7 +44,7 @@ async def test_a_target_is_an_id_or_a_name_nearby_first(
     flow = await run(
         link("a"), link("b", name="one"), link("c", name="twice"), link("d", "u", "twice")
     )
-    assert flow._world.links.find(target, container, by_name=by_name).id == found
+    assert flow._components.links.find(target, container, by_name=by_name).id == found
     await flow.stop()
 
 
@@ -72,20 +72,20 @@ async def test_what_is_no_single_link_in_node_is_refused(
         *SUBFLOW,
     )
     with pytest.raises(UnknownNodeError, match=text):
-        flow._world.links.find(target, container, by_name=by_name)
+        flow._components.links.find(target, container, by_name=by_name)
     await flow.stop()
 
 
 async def test_a_name_inside_a_subflow_is_found_from_inside() -> None:
     flow = await run(*SUBFLOW)
     [inner] = [id for id, node in flow._nodes.items() if node.type == "link in"]
-    assert flow._world.links.find("sub", "instance", by_name=True).id == inner
+    assert flow._components.links.find("sub", "instance", by_name=True).id == inner
     await flow.stop()
 
 
 async def test_a_message_goes_back_to_who_takes_it() -> None:
     flow = await run(link("a"))
-    links, taken = flow._world.links, []
+    links, taken = flow._components.links, []
     assert not links.give_back("a", "call", {})
     links.register("a", lambda call, msg: taken.append((call, msg)))
     assert links.give_back("a", "call", {"payload": 1})

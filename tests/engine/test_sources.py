@@ -23,7 +23,7 @@ async def test_an_inject_node_leaves_ticks_out_while_its_flow_is_full():
         {"id": "j", "type": "junction", "z": "t", "wires": []},
     ]
     run = await start(FlowDocument(entries), installed(), RunOptions(clock=clock))
-    load = run._world.limits.of("t")
+    load = run._components.limits.of("t")
     await clock.advance(2.5)
     assert run.counters()["j"].received == 2
     load.in_flight = 5
@@ -71,7 +71,7 @@ async def test_a_tcp_connection_is_not_read_while_the_flow_is_full():
         {"id": "j", "type": "junction", "z": "t", "wires": []},
     ]  # fmt: skip
     run = await start_run(FlowDocument(entries), installed())
-    load = run._world.limits.of("t")
+    load = run._components.limits.of("t")
     arrived = asyncio.Event()
     run.tap("j", lambda msg: arrived.set())
     _, writer = await asyncio.open_connection("127.0.0.1", port)

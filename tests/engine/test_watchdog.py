@@ -200,11 +200,11 @@ async def test_a_position_that_moved_on_is_not_interrupted():
     entries = iter([1, 2, 3])
     next(entries)
     watch.begin(entries)
-    watch.look(0.0)
+    watch.poll(0.0)
     next(entries)
-    watch.look(10.0)
+    watch.poll(10.0)
     watch.end()
-    watch.look(20.0)
+    watch.poll(20.0)
 
 
 async def test_a_position_that_stays_is_interrupted():
@@ -213,11 +213,11 @@ async def test_a_position_that_stays_is_interrupted():
     entries = iter([1, 2, 3])
     next(entries)
     watch.begin(entries)
-    watch.look(0.0)
-    watch.look(10.0)  # a call has held the interpreter lock, and the handler may return its result
-    watch.look(10.9)
+    watch.poll(0.0)
+    watch.poll(10.0)  # a call has held the interpreter lock, and the handler may return its result
+    watch.poll(10.9)
     with pytest.raises(Interrupted):
-        watch.look(11.1)
+        watch.poll(11.1)
     watch.end()
 
 
@@ -235,7 +235,7 @@ async def test_the_error_is_a_node_timeout_error(flow, node):
         return receive
 
     async with flow([node("s", type="code")], code={"s": spin}, node_time_limit_s=0.05) as bench:
-        bench.run._world.reports.error = lambda node, error, msg: seen.append(type(error))
+        bench.run._components.reports.error = lambda node, error, msg: seen.append(type(error))
         await bench.send("s", {})
     assert seen == ["cleaned up", NodeTimeoutError]
 

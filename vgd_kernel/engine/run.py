@@ -35,7 +35,7 @@ from vgd_kernel.engine.delivery.links import Answer, Links
 from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
 from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.shared_state import SharedRunState
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.lifecycle.deployment import Deployed, Deployer
@@ -138,24 +138,24 @@ class Run:
             plan, ids, clock.call_soon if isinstance(clock, LoopClock) else loop.call_soon
         )
         activity = Activity(loop, self._scheduler, self._folder)
-        self._world = self._make_world(plan, clock, rng, activity)
-        self._make_custody(self._world)
+        self._components = self._make_world(plan, clock, rng, activity)
+        self._make_custody(self._components)
         self._make_observers(clock)
-        self._starter.attach(self._world, self._scheduler, self._interception, registry)
-        self._world.holds_messages = lambda: bool(self.debugger.held())
+        self._starter.attach(self._components, self._scheduler, self._interception, registry)
+        self._components.holds_messages = lambda: bool(self.debugger.held())
         self.debugger.on_paused = self._starter.hosts.watching_changed
-        inner = self._world, self._starter, self._scheduler
+        inner = self._components, self._starter, self._scheduler
         self._deployer = Deployer(document.by_id(), registry, options.environment, *inner)
         for register in installed_hooks():
             register(self.hooks)
         for name, hook in options.hooks.items():
             self.hooks.add(name, hook)
         self._metrics = Metrics(self._nodes, self.counters, clock.now)
-        self.meter = Meter(self._world, self._scheduler, self.counters)
+        self.meter = Meter(self._components, self._scheduler, self.counters)
         if options.observer is not None:
-            self._world.reports.observe(options.observer)
+            self._components.reports.observe(options.observer)
         if options.persister is not None:
-            options.persister.begin(self._world.contexts)
+            options.persister.begin(self._components.contexts)
 
     def _make_queue(self, plan: Plan, ids: Iterator[str], call_soon: Callable[..., Any]) -> None:
         options = self.options
@@ -179,18 +179,18 @@ class Run:
             around=self._folder.around,
         )
         self._scheduler.one_by_one = options.one_by_one
-        self._limits.look = self._scheduler.look
+        self._limits.check_limits = self._scheduler.check_limits
         self.burst_end = BurstEnd(self._scheduler)
 
     def _make_world(
         self, plan: Plan, clock: Clock, rng: random.Random, activity: Activity
-    ) -> World:
+    ) -> RunComponents:
         """Create the nodes, not yet started, and the services that they share."""
         options = self.options
         self._nodes = {
             id: RunningNode(node, self._scheduler.inbox()) for id, node in plan.nodes.items()
         }
-        return World(
+        return RunComponents(
             run_id=self.id,
             run_name=options.name,
             plan=plan,
@@ -224,17 +224,23 @@ class Run:
             lineage=self._lineage.of,
         )
 
-    def _make_custody(self, world: World) -> None:
-        parts = world.nodes, world.queue, world.activity, world.reports, world.clock
-        custody = Custody(world.contexts, *parts, self._starter.owner, self.after_handled)
-        world.custody = world.contexts.custody = custody
+    def _make_custody(self, components: RunComponents) -> None:
+        parts = (
+            components.nodes,
+            components.queue,
+            components.activity,
+            components.reports,
+            components.clock,
+        )
+        custody = Custody(components.contexts, *parts, self._starter.owner, self.after_handled)
+        components.custody = components.contexts.custody = custody
 
     def _make_observers(self, clock: Clock) -> None:
-        reports, tracing = self._world.reports, self.options.services.get(Tracing)
+        reports, tracing = self._components.reports, self.options.services.get(Tracing)
         reports.handled = self._lineage.handled
         self.tracer = Tracer(self.options.name, tracing, self._nodes, clock, self._hooks_changed)
         self.hooks = Hooks(self._hooks_changed, self._spawn_for_hooks)
-        self._world.hooks_read_payloads = self.hooks.read_payloads
+        self._components.hooks_need_payloads = self.hooks.needs_payloads
         self._interception = Interception(self._nodes, self.hooks, reports, self._new_id)
         self.debugger = Debugger(
             self.hooks, self._nodes, self._scheduler, reports, clock, self._starter.fire
@@ -248,7 +254,7 @@ class Run:
         self._starter.use(installation)
         self._deployer.report_bad_configs()
         self.tracer.configure()
-        self._folder.take(self._world.plan, installation)
+        self._folder.take(self._components.plan, installation)
         self._has_started = True
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
         self.custody.resume()
@@ -259,7 +265,7 @@ class Run:
         folder = self.options.folder
         if folder is not None and folder.label and folder.modules is not None:
             nodes = (self._nodes[id] for id in ids if id in self._nodes)
-            missing = self._world.reports.readiness.missing_modules
+            missing = self._components.reports.readiness.missing_modules
             missing.predict(nodes, (folder.path, *folder.former), self._starter.installation)
 
     async def deploy(
@@ -286,8 +292,8 @@ class Run:
             planned = self._deployer.plan(document, kind, strict=strict)
             before = self._starter.installation
             # a patched plan has the same config nodes
-            if before or planned.change.plan.environment is not self._world.plan.environment:
-                note = partial(self._world.reports.log, None, "info")
+            if before or planned.change.plan.environment is not self._components.plan.environment:
+                note = partial(self._components.reports.log, None, "info")
                 own = await open_installation(planned.entries.values(), self.options.services, note)
                 if own != before:
                     planned = self._deployer.plan(document, "full", strict=False)
@@ -305,29 +311,29 @@ class Run:
 
     def _hooks_changed(self) -> None:
         """Turn interception on or off, according to the hooks and the tracer."""
-        interception, reports = self._interception, self._world.reports
+        interception, reports = self._interception, self._components.reports
         reports.completed = interception.complete if self.hooks else None
         reports.tracer = self.tracer if self.tracer.is_on else None
         self._starter.hooked = bool(self.hooks) or self.tracer.is_on
         (interception.begin if self._starter.hooked else interception.end)()
-        self._scheduler.part()  # a hook may change what it sees
+        self._scheduler.clone_shared_messages()  # a hook may change what it sees
         for node in self._nodes.values():
             self._starter.bind(node)
 
     def _spawn_for_hooks(self, work: Coroutine[Any, Any, None]) -> None:
-        self._world.activity.spawn(work, owner="a hook")
+        self._components.activity.spawn(work, owner="a hook")
 
     def _give_up(self, node: RunningNode, error: QueueFullError, msg: Message) -> None:
-        self._world.reports.error(node, error, msg)
+        self._components.reports.error(node, error, msg)
 
     # running
 
     def _warn(self, text: str) -> None:
-        self._world.reports.log(None, "warn", text)
+        self._components.reports.log(None, "warn", text)
 
     def _quiet(self) -> None:
         self._starter.quiet()
-        self._world.activity.settle()
+        self._components.activity.settle()
 
     def tap(
         self, node_id: str, callback: Tap, *, takes_deferred: bool = False
@@ -376,11 +382,11 @@ class Run:
 
     def observe_errors(self, failed: OnError) -> None:
         """Call back with every error of a node, for as long as the run lasts."""
-        self._world.reports.on_error.append(failed)
+        self._components.reports.on_error.append(failed)
 
     def will_retry(self, msg: Message) -> bool:
         """Return whether an upstream outbox still has the message that has just failed."""
-        return msg is self._world.reports.routing.receipts.kept
+        return msg is self._components.reports.routing.receipts.kept
 
     def observe_nodes(
         self, connected: Callable[[RunningNode], None], failed: OnError, observer: Observer
@@ -398,7 +404,7 @@ class Run:
 
         def forget() -> None:
             self._starter.on_connected.remove(connected)
-            self._world.reports.on_error.remove(failed)
+            self._components.reports.on_error.remove(failed)
             forget_events()
 
         return forget
@@ -409,17 +415,17 @@ class Run:
         ``caller`` is the node ID in the call's ``_linkSource``. ``answer`` gets the call's ID and
         the message.
         """
-        self._world.links.register(caller, answer)
+        self._components.links.register(caller, answer)
 
     @property
     def contexts(self) -> Contexts:
         """The context stores and node states, for inspection and editing from outside."""
-        return self._world.contexts
+        return self._components.contexts
 
     @cached_property
     def repairs(self) -> Repairs:
         """The operations that repair the run without a deployment."""
-        return Repairs(self._world, self._starter, self._scheduler, self._deployer)
+        return Repairs(self._components, self._starter, self._scheduler, self._deployer)
 
     # taking messages from outside
 
@@ -479,14 +485,14 @@ class Run:
             UnknownNodeError: No such node runs.
         """
         config = self._node(node_id).plan.config
-        self._world.activity.resume()
+        self._components.activity.resume()
         if msg and config is not None and config.merges_sent_properties:
             msg = {"_msgid": msg.get("_msgid"), GIVEN_KEY: msg}
         self.send(node_id, msg)
 
     def first_steps(self) -> list[str]:
         """Return the IDs of the steps to which no wire leads; see `Node.can_be_first_step`."""
-        plan = self._world.plan
+        plan = self._components.plan
         steps = [id for id, n in plan.nodes.items() if n.config and n.config.can_be_first_step()]
         if not steps:
             return []
@@ -541,17 +547,17 @@ class Run:
         """The problems of the flow, including left-out nodes and missing input files."""
         left_out = (p for problems in self._starter.failures().values() for p in problems)
         warnings = self._starter.hosts.islands.warnings
-        return (*self._world.plan.problems, *left_out, *self._folder.problems, *warnings)
+        return (*self._components.plan.problems, *left_out, *self._folder.problems, *warnings)
 
     def reasons(self, node_id: str) -> tuple[Problem, ...]:
         """Return why a node did not start and drops its messages; empty if it is running."""
         if node_id in self._nodes:
             return self._starter.failures().get(node_id, ())
-        return diagnosis.left_out(self._world).get(node_id, ())
+        return diagnosis.left_out(self._components).get(node_id, ())
 
     def faults(self) -> tuple[Fault, ...]:
         """Return the nodes that do not work now: left out, failed, or still starting."""
-        return (*self._folder.faults(), *diagnosis.faults(self._world), *self.custody.faults())
+        return (*self._folder.faults(), *diagnosis.faults(self._components), *self.custody.faults())
 
     def start_failures(self) -> list[Fault]:
         """Return the nodes that were left out or could not start; ask before the run stops.
@@ -563,16 +569,16 @@ class Run:
     @property
     def is_batch(self) -> bool:
         """Whether no node listens or repeats, so that the run ends when it is idle."""
-        return not diagnosis.listeners(self._world)
+        return not diagnosis.listeners(self._components)
 
     @property
     def is_idle(self) -> bool:
         """Whether nothing is queued, running or due in this process. Any thread may ask."""
-        return self._world.activity.idle
+        return self._components.activity.idle
 
     @property
     def unhandled(self) -> UnhandledErrors:
-        return self._world.reports.unhandled
+        return self._components.reports.unhandled
 
     def verdict(self, *, is_final: bool = False) -> Verdict:
         """Return the run's state and why it fails, if it does; see `decide`.
@@ -583,17 +589,17 @@ class Run:
         return decide(self._facts_at_halt or self._facts(), errors, is_final=is_final)
 
     def _facts(self) -> RunFacts:
-        world, faults = self._world, self.start_failures()
+        components, faults = self._components, self.start_failures()
         self._has_run = self._has_run or any(n.extra or any(n.sent) for n in self._nodes.values())
         is_busy = not self.is_idle or bool(self.debugger.held() or self.commons.open_questions())
         return RunFacts(
             is_busy=is_busy,
-            is_listening=bool(diagnosis.listeners(world) - {fault.node for fault in faults}),
+            is_listening=bool(diagnosis.listeners(components) - {fault.node for fault in faults}),
             has_run=self._has_run,
-            has_startup_code=not self._has_run and diagnosis.has_startup_code(world),
+            has_startup_code=not self._has_run and diagnosis.has_startup_code(components),
             faults=faults,
-            waiting={} if is_busy else diagnosis.waiting(world),
-            duration_s=world.activity.duration_s,
+            waiting={} if is_busy else diagnosis.waiting(components),
+            duration_s=components.activity.duration_s,
         )
 
     async def wait_started(self) -> None:
@@ -617,7 +623,7 @@ class Run:
         self, node_id: str, is_end: diagnosis.IsEnd, *, is_certain: bool = True
     ) -> Fault | None:
         """Return a left-out node between a node and its ends; see `diagnosis.obstacle`."""
-        return diagnosis.obstacle(self._world, node_id, is_end, is_certain=is_certain)
+        return diagnosis.obstacle(self._components, node_id, is_end, is_certain=is_certain)
 
     @property
     def node_count(self) -> int:
@@ -629,8 +635,10 @@ class Run:
 
     @cached_property
     def _barriers(self) -> Barriers:
-        world = self._world
-        return Barriers(self._scheduler, world.activity, world.clock, lambda: self.node_count)
+        components = self._components
+        return Barriers(
+            self._scheduler, components.activity, components.clock, lambda: self.node_count
+        )
 
     @property
     def after_handled(self) -> AfterHandled:
@@ -639,7 +647,7 @@ class Run:
 
     @property
     def custody(self) -> Custody:
-        return self._world.custody
+        return self._components.custody
 
     @property
     def handled(self) -> int:
@@ -648,25 +656,25 @@ class Run:
     @property
     def commons(self) -> SharedRunState:
         """The objects, endpoints, streams and cancellable work that the nodes share."""
-        return self._world.commons
+        return self._components.commons
 
     def observe(self, observer: Observer) -> Callable[[], None]:
         """Pass every event of the run to an observer; return an unsubscribe function."""
-        return self._world.reports.observe(observer)
+        return self._components.reports.observe(observer)
 
     @property
     def containers(self) -> Mapping[str, Container]:
         """The tabs and subflow instances, by id."""
-        return self._world.plan.flow.containers
+        return self._components.plan.flow.containers
 
     def engines(self) -> dict[str, TabEngine]:
         """Return each tab's engine and the reason; empty if Python runs all tabs."""
         islands = self._starter.hosts.islands
-        return islands.engines(self._world.plan) if islands.reasons else {}
+        return islands.engines(self._components.plan) if islands.reasons else {}
 
     def function_engines(self) -> dict[str, TabEngine]:
         """Return the engine and the reason for each function node of a tab in Node-RED."""
-        return self._starter.hosts.islands.function_engines(self._world.plan)
+        return self._starter.hosts.islands.function_engines(self._components.plan)
 
     def plan_of(self, node_id: str) -> NodePlan | None:
         """Return a node's plan, or None if it is not running."""
@@ -690,7 +698,7 @@ class Run:
 
     def tally(self) -> CounterTracker:
         """Return a tracker for polling the counters cheaply; close it when done."""
-        return CounterTracker(self._world, self._scheduler, self._starter.owner)
+        return CounterTracker(self._components, self._scheduler, self._starter.owner)
 
     def metrics(
         self,
@@ -705,15 +713,17 @@ class Run:
 
     def snapshot(self) -> dict[str, Any]:
         """Return node states and context stores: plain data, for `RunOptions.snapshot`."""
-        return self._world.contexts.snapshot()
+        return self._components.contexts.snapshot()
 
     def accounting(self) -> dict[str, FlowAccount]:
         """Return the memory and CPU usage of each tab, by ID."""
-        return account(self._world, self._scheduler.waiting())
+        return account(self._components, self._scheduler.waiting())
 
     def record(self, *, limit: int = 10_000) -> Recorder:
         """Record every delivery from now on, the newest ``limit``, until the recorder stops."""
-        return Recorder(self.hooks, self._nodes, self._world.contexts, self._world.clock, limit)
+        return Recorder(
+            self.hooks, self._nodes, self._components.contexts, self._components.clock, limit
+        )
 
     def lineage(self, msgid: str) -> tuple[Ancestor, ...]:
         """Return the origins of a message ID, its parent, and so on."""
@@ -721,7 +731,7 @@ class Run:
 
     def statuses(self) -> dict[str, StatusChanged]:
         """Return the last status of each node that has set one, by id."""
-        return dict(self._world.reports.statuses)
+        return dict(self._components.reports.statuses)
 
     async def idle(self, timeout_s: float | None = None) -> bool:
         """Wait until the run has no work left without outside input; return False on timeout.
@@ -738,7 +748,7 @@ class Run:
 
         Virtual time does not advance.
         """
-        return await self._world.activity.wait_settled(timeout_s)
+        return await self._components.activity.wait_settled(timeout_s)
 
     # stopping
 
@@ -753,8 +763,8 @@ class Run:
 
     async def cancel_tasks(self, timeout_s: float) -> None:
         """Cancel timers and tasks, and give them more time to end than `stop` does."""
-        self._world.timers.cancel()
-        await self._world.activity.cancel(timeout_s)
+        self._components.timers.cancel()
+        await self._components.activity.cancel(timeout_s)
 
     async def stop(self) -> None:
         """Cancel timers and tasks and close the nodes, within `STOP_LIMIT_S`.
@@ -771,13 +781,13 @@ class Run:
     async def _stop(self) -> None:
         self.halt()
         self.tracer.close()
-        self._world.timers.cancel()
-        await self._folder.stepping(close_nodes(self._world))
+        self._components.timers.cancel()
+        await self._folder.stepping(close_nodes(self._components))
         self._folder.close()
         self._starter.use(None)
         await self._starter.hosts.close()
         self._watch.close()
-        self._world.activity.settle()
+        self._components.activity.settle()
         await self._persist()
         self._stopped.set()
 
@@ -786,7 +796,7 @@ class Run:
         try:
             if self.options.persister is not None:
                 await self.options.persister.end()
-            await self._world.contexts.flush()
+            await self._components.contexts.flush()
         finally:
             if self.options.on_stopped is not None:
                 await self.options.on_stopped()

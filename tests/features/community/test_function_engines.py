@@ -306,7 +306,7 @@ async def test_a_debug_node_that_is_off_counts_and_can_be_switched_on(make_palet
     entries = [FUNCTION | {"func": getter, "wires": [["quiet"]]}, quiet]
     async with make_palette().run(entries) as flow:
         assert (await flow.ask("f"), flow.run.contexts.read("t")) == ([], {})  # nothing crossed
-        assert flow.run._world.nodes["f"].sent == (1,)
+        assert flow.run._components.nodes["f"].sent == (1,)
         flow.run.send("quiet", {TOGGLE: True})
         assert len(await flow.ask("f")) == 1
 
@@ -431,7 +431,7 @@ async def test_a_broker_restarts_when_its_nodes_change_their_engine(make_palette
     broker = {"id": "b", "type": "mqtt-broker", "broker": "127.0.0.1", "port": str(free_port())}
     entries = [broker | {"autoConnect": False}, {"id": "m", "type": "mqtt out", "broker": "b"}]
     async with make_palette().run([*entries, FUNCTION | {"func": ""}]) as flow:
-        before = flow.run._world.plan.document
+        before = flow.run._components.plan.document
         deployed = await flow.run.deploy(FlowDocument([
             entry | {"func": "this"} if entry["id"] == "f" else entry for entry in before
         ]), "nodes")  # fmt: skip
@@ -482,7 +482,9 @@ async def test_a_change_node_behind_a_file_node_changes_the_original(make_palett
         {"id": "c", "type": "change", "rules": [rule], "wires": [["out"]]},
     ]
     async with make_palette().run(entries) as flow:
-        islands = find_islands(flow.run._world.plan, Guarantees(has_folder=True), lambda e: "Why.")
+        islands = find_islands(
+            flow.run._components.plan, Guarantees(has_folder=True), lambda e: "Why."
+        )
     assert ("file" in islands.hosted, "c" in islands.hosted) == (False, True)
 
 
@@ -723,7 +725,7 @@ async def test_the_delay_of_a_python_inject_counts_from_the_start_of_the_runtime
         assert flow.log == ["runtime", "python"]
         flow.log.clear()
         for _ in range(2):  # the first inject stops while it waits
-            await flow.run.deploy(flow.run._world.plan.document, "full")
+            await flow.run.deploy(flow.run._components.plan.document, "full")
         await flow.idle()
         assert flow.log.count("python") == 1
 
@@ -748,7 +750,7 @@ async def test_only_a_full_deploy_restarts_an_unchanged_broker_in_the_runtime(ma
         await until(lambda: heard)
         await flow.deploy([*entries[:2], in_runtime("f", "return msg", "m")])
         await flow.ask("f", "sent", topic="a")
-        await flow.run.deploy(flow.run._world.plan.document, "full")
+        await flow.run.deploy(flow.run._components.plan.document, "full")
         await until(lambda: heard.count(b"born") == 2)
         assert heard == [b"born", b"sent", b"closed", b"born"]
 
@@ -760,7 +762,7 @@ async def test_a_full_deploy_returns_a_tab_to_python_with_its_context(make_palet
         await flow.ask("f")
         await flow.deploy([FUNCTION | {"func": code}])
         assert "Full deploy" in flow.run.engines()["t"].reason
-        await flow.run.deploy(flow.run._world.plan.document, "full")
+        await flow.run.deploy(flow.run._components.plan.document, "full")
         assert not flow.run.engines()
         assert (await flow.ask("f"))[0]["payload"] == 2
 

@@ -22,8 +22,8 @@ def endpoint(method):
 
 
 def context_of(flow, node):
-    world = flow.run._world
-    return NodeContext(world, world.nodes[node])
+    components = flow.run._components
+    return NodeContext(components, components.nodes[node])
 
 
 async def event_of(response):

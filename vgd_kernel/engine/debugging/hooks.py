@@ -39,7 +39,7 @@ class Hooks:
     def __bool__(self) -> bool:
         return bool(self._added)
 
-    def read_payloads(self) -> bool:
+    def needs_payloads(self) -> bool:
         """Return whether any hook needs computed payloads, that is, lacks ``takes_deferred``."""
         hooks = (added.call for each in self._added.values() for added in each)
         return not all(getattr(hook, "takes_deferred", False) for hook in hooks)

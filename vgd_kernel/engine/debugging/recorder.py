@@ -79,7 +79,7 @@ class Recorder:
         return self._arrived, self._now() - self._began_s
 
     def _record(self, event: ReceiveEvent) -> None:
-        self._contexts.look()
+        self._contexts.record_mutations()
         node, msg = event.destination.id, event.msg
         _, source, port = self._sent.pop(id(msg), (msg, "", 0))
         time_s = self._now() - self._began_s
@@ -131,7 +131,7 @@ class ContextLog:
         changes = tuple(self._changes)
         return tuple(replace(each, step=max(0, each.step - lost)) for each in changes)
 
-    def look(self) -> None:
+    def record_mutations(self) -> None:
         """Record in-place changes to recently accessed values; called before each delivery."""
         if self._accessed:
             lent, self._accessed = self._accessed, {}

@@ -213,7 +213,7 @@ class Limits:
         recheck_at: The total number of deliveries above which it must also be called.
         chunk: The maximum number of deliveries between comparisons with ``check_at``.
         owner: Returns the node that owns a target.
-        look: Makes the scheduler call `check` now, unless a slice is running and will do so.
+        check_limits: Makes the scheduler call `check` now, unless a running slice will do so.
     """
 
     def __init__(
@@ -232,7 +232,7 @@ class Limits:
         self._max_queued = max_queued
         self.owner = owner
         self._give_up = give_up
-        self.look: Callable[[], None] = lambda: None
+        self.check_limits: Callable[[], None] = lambda: None
         self._pressure = Pressure()
         self._unseen = 0  # sends allowed without a check since the last count
         self._free = 0  # how many are allowed: none while the queue is being recounted
@@ -274,7 +274,7 @@ class Limits:
         load.asked += 1
         if load.queued + load.in_flight + load.asked + self._unseen > load.limit.limit:
             load.asked = 0
-            self.look()  # messages sent since the last check may have filled it
+            self.check_limits()  # messages sent since the last check may have filled it
         return load.has_room
 
     async def room(self, container: str) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.reporting.readiness import is_source
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.document.wiring import reachable, wires_of
@@ -18,23 +18,23 @@ IsEnd = Callable[[Mapping[str, Any]], bool]
 """Returns whether a node's entry is one of a message's destinations."""
 
 
-def left_out(world: World) -> dict[str, tuple[Problem, ...]]:
+def left_out(components: RunComponents) -> dict[str, tuple[Problem, ...]]:
     """Return the errors of each node that is not in the plan or whose start has raised, by id."""
-    plan, reasons = world.plan, dict[str, tuple[Problem, ...]]()
+    plan, reasons = components.plan, dict[str, tuple[Problem, ...]]()
     for problem in plan.problems:
         is_absent = problem.node not in plan.nodes and problem.node not in plan.flow.containers
         if problem.severity == "error" and is_absent:
             reasons[problem.node] = (*reasons.get(problem.node, ()), problem)
-    return reasons | dict(world.commons.left_out)
+    return reasons | dict(components.commons.left_out)
 
 
-def faults(world: World) -> tuple[Fault, ...]:
+def faults(components: RunComponents) -> tuple[Fault, ...]:
     """Return one fault for each node that does not work, or is still starting."""
-    missing = left_out(world)
-    by_node = {id: _left_out_fault(world, id, missing) for id, each in missing.items() if each}
-    for id, problems in world.plan.findings.items():
+    missing = left_out(components)
+    by_node = {id: _left_out_fault(components, id, missing) for id, each in missing.items() if each}
+    for id, problems in components.plan.findings.items():
         # It runs without the wrong field, as in Node-RED; for a source that may be its schedule.
-        node = world.nodes.get(id)
+        node = components.nodes.get(id)
         errors = [problem for problem in problems if problem.severity == "error"]
         if (
             errors
@@ -43,14 +43,16 @@ def faults(world: World) -> tuple[Fault, ...]:
             and not isinstance(node.plan.config, Guest)
         ):
             by_node.setdefault(id, Fault.of_problem(errors[0], "not-started"))
-    for fault in world.commons.readiness.faults(world.nodes):
+    for fault in components.commons.readiness.faults(components.nodes):
         by_node.setdefault(fault.node, fault)
     return tuple(replace(each, cause=with_import_advice(each.cause)) for each in by_node.values())
 
 
-def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, ...]]) -> Fault:
+def _left_out_fault(
+    components: RunComponents, id: str, missing: Mapping[str, tuple[Problem, ...]]
+) -> Fault:
     """Return why a node was left out, followed by the reason of its failed config node."""
-    fault, entry = Fault.of_problem(missing[id][0]), world.plan.flow.nodes.get(id, {})
+    fault, entry = Fault.of_problem(missing[id][0]), components.plan.flow.nodes.get(id, {})
     texts = (value for key, value in entry.items() if isinstance(value, str) and key != "name")
     used = (value for value in texts if value != id)
     cause = fault.cause
@@ -59,43 +61,45 @@ def _left_out_fault(world: World, id: str, missing: Mapping[str, tuple[Problem, 
     return replace(fault, node=id, name=str(entry.get("name") or fault.name), cause=cause)
 
 
-def listeners(world: World) -> set[str]:
+def listeners(components: RunComponents) -> set[str]:
     """Return the IDs of the nodes that listen or repeat."""
-    plans = world.plan.nodes.items()
+    plans = components.plan.nodes.items()
     return {id for id, plan in plans if plan.config and plan.config.listens_or_repeats()}
 
 
-def has_startup_code(world: World) -> bool:
+def has_startup_code(components: RunComponents) -> bool:
     """Return whether a node has On Start code, which runs without a message."""
-    plans = world.plan.nodes.values()
+    plans = components.plan.nodes.values()
     return any(plan.entry.get("initialize") and plan.config for plan in plans)
 
 
-def waiting(world: World) -> dict[str, str]:
+def waiting(components: RunComponents) -> dict[str, str]:
     """Return a sentence for each node that still waits for an input, by ID."""
     return {
-        id: f'Node "{world.nodes[id].display_name}" still waits for {text}.'
-        for id, missing in world.commons.missing_inputs.items()
-        if id in world.nodes and (text := missing())
+        id: f'Node "{components.nodes[id].display_name}" still waits for {text}.'
+        for id, missing in components.commons.missing_inputs.items()
+        if id in components.nodes and (text := missing())
     }
 
 
-def follows_untaken_branch(world: World, id: str) -> bool:
+def follows_untaken_branch(components: RunComponents, id: str) -> bool:
     """Return whether a node before this one is disabled, or kept a message from coming here."""
     sources: dict[str, list[tuple[str, int]]] = {}
-    for source, entry in world.plan.flow.nodes.items():
+    for source, entry in components.plan.flow.nodes.items():
         for port, target in wires_of(entry):
             sources.setdefault(target, []).append((source, port))
 
     def sent(source: str, port: int) -> int:
-        return sum(world.nodes[source].sent[port : port + 1]) if source in world.nodes else 0
+        return (
+            sum(components.nodes[source].sent[port : port + 1]) if source in components.nodes else 0
+        )
 
     upstream = [id]
     for target in upstream:
         for source, port in sources.get(target, ()):
-            if source not in world.nodes:
+            if source not in components.nodes:
                 return True
-            node = world.nodes[source]
+            node = components.nodes[source]
             received = node.extra + sum(sent(*wire) for wire in sources.get(source, ()))
             if source != id and sent(source, port) < received:
                 return True
@@ -104,29 +108,31 @@ def follows_untaken_branch(world: World, id: str) -> bool:
     return False
 
 
-def obstacle(world: World, start: str, is_end: IsEnd, *, is_certain: bool = True) -> Fault | None:
+def obstacle(
+    components: RunComponents, start: str, is_end: IsEnd, *, is_certain: bool = True
+) -> Fault | None:
     """Return the fault of a left-out node between node ``start`` and its destinations.
 
     With ``is_certain``, return it only if there is no other path to a destination.
     """
-    if not world.commons.left_out and not world.plan.problems:
+    if not components.commons.left_out and not components.plan.problems:
         return None
-    missing, entries = left_out(world), world.plan.flow.nodes
+    missing, entries = left_out(components), components.plan.flow.nodes
     if not missing:
         return None
     if missing.get(start):
-        return _left_out_fault(world, start, missing)
+        return _left_out_fault(components, start, missing)
     if is_certain:
         # Complete nodes and wires to other workers are paths too. Catch nodes are not: a node that
         # was left out drops its messages without an error.
-        listeners = [id for id, node in world.nodes.items() if node.type == "complete"]
+        listeners = [id for id, node in components.nodes.items() if node.type == "complete"]
         for id in _reached(entries, [start, *listeners], missing):
-            config = world.nodes[id].plan.config if id in world.nodes else None
+            config = components.nodes[id].plan.config if id in components.nodes else None
             if id not in missing and (is_end(entries[id]) or (config and config.spec.hidden)):
                 return None
     for id in _reached(entries, [start], missing):
         if missing.get(id) and any(is_end(entries[end]) for end in _reached(entries, [id], ())):
-            return _left_out_fault(world, id, missing)
+            return _left_out_fault(components, id, missing)
     return None
 
 

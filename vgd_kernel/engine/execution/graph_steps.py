@@ -18,7 +18,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.document.graphs import DONE, GraphShape
@@ -72,27 +72,27 @@ class Outcome:
 class GraphSteps:
     """The steps of one graph; implements `vgd_kernel.model.document.graphs.StepReports`."""
 
-    def __init__(self, world: World, start: str) -> None:
-        self._world = world
-        self._start = world.nodes[start]
+    def __init__(self, components: RunComponents, start: str) -> None:
+        self._components = components
+        self._start = components.nodes[start]
         self._open: defaultdict[str, list[Outcome]] = defaultdict(list)
         self._watched: set[str] = set()
 
     @property
     def shape(self) -> GraphShape:
         """The graph as it is drawn now; a deployment may change it."""
-        shape: GraphShape = self._world.plan.flow.graphs[self._start.id]
+        shape: GraphShape = self._components.plan.flow.graphs[self._start.id]
         return shape
 
     def entry(self, step: str) -> Mapping[str, Any]:
-        return self._world.plan.flow.nodes[step]
+        return self._components.plan.flow.nodes[step]
 
     def describe(self, step: str) -> tuple[str, str]:
         entry = self.entry(step)
         return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:
-        return step in self._world.commons.people
+        return step in self._components.commons.people
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
         """Deliver messages to a node, and return the outcome.
@@ -114,7 +114,7 @@ class GraphSteps:
 
         try:
             # nodes must not see LangGraph's context: another graph would be taken for a subgraph
-            Context().run(self._world.queue.at_once, deliver)
+            Context().run(self._components.queue.at_once, deliver)
             await outcome.ended
         finally:
             self._leave(step, outcome)
@@ -132,12 +132,12 @@ class GraphSteps:
         async def go_on() -> None:
             handling.set((node, question.msg))
             try:
-                await self._world.commons.people[node.id].go_on(question, answer)
+                await self._components.commons.people[node.id].go_on(question, answer)
             except Exception as error:  # noqa: BLE001 - the boundary of a node
-                self._world.reports.error(node, error, question.msg)
+                self._components.reports.error(node, error, question.msg)
             self._after_queue(outcome)
 
-        task = Context().run(self._world.activity.spawn, go_on(), owner=node)
+        task = Context().run(self._components.activity.spawn, go_on(), owner=node)
         try:
             await outcome.ended
         finally:
@@ -148,18 +148,18 @@ class GraphSteps:
 
     def _node(self, step: str) -> RunningNode:
         """Return a step's running node, and subscribe to its errors, questions and shutdown."""
-        world = self._world
-        node = world.nodes.get(step)
+        components = self._components
+        node = components.nodes.get(step)
         if node is None or node.target is None:
             raise FlowError(
                 f'The step "{step}" is not running. Fix the node, then retry the thread.'
             )
         if step not in self._watched:
             self._watched.add(step)
-            world.reports.failing[step] = partial(self._fail, step)
-            world.closers.append((node, partial(self._lose, step)))
-            if step in world.commons.people:
-                world.commons.people[step].divert = self._take_question
+            components.reports.failing[step] = partial(self._fail, step)
+            components.closers.append((node, partial(self._lose, step)))
+            if step in components.commons.people:
+                components.commons.people[step].divert = self._take_question
         return node
 
     async def _turn(self, node: RunningNode, msgs: Sequence[Message]) -> Outcome:
@@ -182,7 +182,7 @@ class GraphSteps:
         call: Callable[..., None] = outcome.end
         if passes > 1:
             call = partial(self._after_queue, outcome, passes - 1)
-        self._world.fire(self._start).deliver(QueuedCall(call, ()))
+        self._components.fire(self._start).deliver(QueuedCall(call, ()))
 
     def _outcome_of(self, step: str, msg: Message) -> Outcome | None:
         """Return the open step that caused a message."""
@@ -190,10 +190,10 @@ class GraphSteps:
         for outcome in outcomes:
             if msgid in outcome.msgids:
                 return outcome
-        node = self._world.nodes.get(step)
+        node = self._components.nodes.get(step)
         if len(outcomes) == 1 and node is not None and node.plan.builtin_type in _SILENT:
             return outcomes[0]
-        parents = {ancestor.parent for ancestor in self._world.lineage(msgid)} - {""}
+        parents = {ancestor.parent for ancestor in self._components.lineage(msgid)} - {""}
         if not parents and len(outcomes) == 1:  # made by a timer or a task of the node
             return outcomes[0]
         return next((outcome for outcome in outcomes if outcome.msgids & parents), None)
@@ -211,12 +211,12 @@ class GraphSteps:
                     "through the graph. Send messages before the node finishes processing its "
                     "input."
                 )
-                self._world.reports.log(self._world.nodes.get(step), "warn", text, msg)
+                self._components.reports.log(self._components.nodes.get(step), "warn", text, msg)
         elif port != DONE:
             if piece is not None:
                 del msg["piece"]
             outcome.sent.append((port, msg))
-        elif self._world.nodes[step].plan.builtin_type not in _SILENT:
+        elif self._components.nodes[step].plan.builtin_type not in _SILENT:
             outcome.undone -= 1
             if not outcome.undone:
                 self._after_queue(outcome)
@@ -233,7 +233,7 @@ class GraphSteps:
 
     def _lose(self, step: str) -> None:
         self._watched.discard(step)
-        self._world.reports.failing.pop(step, None)
+        self._components.reports.failing.pop(step, None)
         for outcome in self._open[step]:
             outcome.end(StepError(step, "The node was restarted during its step."))
 

@@ -13,7 +13,7 @@ from typing import Any
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.targets import ignore, tapped
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.planning.compile import Plan, flow_policy
 from vgd_kernel.engine.planning.islands import (
     Guarantees,
@@ -59,49 +59,49 @@ class Hosts:
 
     def __init__(
         self,
-        world: World,
+        components: RunComponents,
         registry: Registry,
         is_hooked: Callable[[], bool],
         python_target: Callable[[RunningNode], Target],
     ) -> None:
         """``python_target`` starts the Python implementation of a hosted node."""
-        self._world, self._registry = world, registry
+        self._components, self._registry = components, registry
         self._is_hooked, self._python_target = is_hooked, python_target
         self._host: Host | None = None
         self._in_python: dict[str, Target] = {}
-        self._services = world.services
+        self._services = components.services
         self._placed: tuple[Plan, Islands] | None = None
         self._matching: tuple[Plan | None, bool] = None, False
         self._deploys = 0
         self._starts: dict[str, int] = {}
         self.islands = Islands()
-        world.when_started = self._when_started
+        components.when_started = self._when_started
 
     def islands_of(self, plan: Plan, stopped: Collection[str] = ()) -> Islands:
         """Return the part of a plan that this run would give to Node-RED, once some nodes stop."""
-        is_full = len(stopped) >= len(self._world.nodes)
+        is_full = len(stopped) >= len(self._components.nodes)
         if self._placed is None or self._placed[0] is not plan or is_full:
-            hosted, nodes = self.islands.hosted, self._world.nodes.items()
+            hosted, nodes = self.islands.hosted, self._components.nodes.items()
             holding = {
                 id for id, n in nodes if n.target and is_holding(n.plan) and id not in stopped
             }
             stateful = set() if is_full else holding | _functions(plan, hosted)
             promises = Guarantees(
                 is_confined=self._is_confined(plan),
-                keeps_state=self._world.commons.persister is not None,
-                is_deployed=self._world.custody.is_available,
+                keeps_state=self._components.commons.persister is not None,
+                is_deployed=self._components.custody.is_available,
                 has_folder=self.folder() is not NO_FOLDER,
                 guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
-                has_virtual_time=not isinstance(self._world.clock, LoopClock),
+                has_virtual_time=not isinstance(self._components.clock, LoopClock),
                 in_python=frozenset(holding - hosted),
-                in_node_red=frozenset() if self._world.plan.has_guests else hosted & stateful,
+                in_node_red=frozenset() if self._components.plan.has_guests else hosted & stateful,
             )
             self._placed = plan, choose_engines(plan, promises, self._services)
         return self._placed[1]
 
     def place(self, starting: Iterable[RunningNode]) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
-        plan, contexts, before = self._world.plan, self._world.contexts, self.islands
+        plan, contexts, before = self._components.plan, self._components.contexts, self.islands
         self._deploys += 1
         self.islands, known = self.islands_of(plan), set(before.warnings)
         if self.islands.hosted:
@@ -111,15 +111,17 @@ class Hosts:
                 self.log("info", engine_note(tab, self.containers().get(tab, ("",))[0], reason))
         for warning in self.islands.warnings:
             if warning not in known:
-                self._world.reports.log(self._world.nodes[warning.node], "warn", warning.finding)
-        for id in (before.refreshed | self.islands.refreshed) & self._world.nodes.keys():
+                self._components.reports.log(
+                    self._components.nodes[warning.node], "warn", warning.finding
+                )
+        for id in (before.refreshed | self.islands.refreshed) & self._components.nodes.keys():
             is_on = id in self.islands.refreshed
-            self._world.nodes[id].refresh = partial(self._refresh, id) if is_on else None
+            self._components.nodes[id].refresh = partial(self._refresh, id) if is_on else None
             was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
-            if was_held and self._world.nodes[id].target is None and not before.hosted:
+            if was_held and self._components.nodes[id].target is None and not before.hosted:
                 text = "Its messages waited over a restart, so their objects are now copies, not"
                 text += " those in the context. Look them up there by ID."
-                self._world.reports.log(self._world.nodes[id], "warn", text)
+                self._components.reports.log(self._components.nodes[id], "warn", text)
         moved = [plan.nodes[id] for id in _functions(plan, self.islands.hosted - before.hosted)]
         owners = {node.container for node in moved}
         owners |= {GLOBAL for node in moved if uses_global(node.entry, in_subflow=False)}
@@ -138,7 +140,7 @@ class Hosts:
         """Return the packages to load even if no node uses them; a sandbox allows none."""
         standing = self._services.get(StandingPackages)
         names = standing.names() if standing else ()
-        return () if names and self._is_confined(self._world.plan) else names
+        return () if names and self._is_confined(self._components.plan) else names
 
     async def ask_admin(self, method: str, path: str, body: str = "", type: str = "") -> Any:
         """Answer a request of a node's original form; the node need not be deployed."""
@@ -168,10 +170,10 @@ class Hosts:
     def syntax_errors(self) -> Iterator[Problem]:
         """Yield the errors in hosted functions that Node.js finds only after the run has begun."""
         for id in sorted(
-            _functions(self._world.plan, self.islands.hosted - self.problems().keys())
+            _functions(self._components.plan, self.islands.hosted - self.problems().keys())
         ):
-            if (node := self._world.nodes[id]).plan.config is not None:
-                for error in node.plan.config.examine(NodeContext(self._world, node).service):
+            if (node := self._components.nodes[id]).plan.config is not None:
+                for error in node.plan.config.examine(NodeContext(self._components, node).service):
                     yield field_problem(id, "function", *error)
 
     def changed(self) -> None:
@@ -186,7 +188,7 @@ class Hosts:
 
     async def wait_listening(self) -> None:
         """Wait until the host has started its nodes, if they or packages may add routes."""
-        kinds = (self._world.plan.nodes[id].builtin_type for id in self.islands.hosted)
+        kinds = (self._components.plan.nodes[id].builtin_type for id in self.islands.hosted)
         if _LISTENING.intersection(kinds) or self.standing_packages():
             await self._wait_started()
 
@@ -201,14 +203,14 @@ class Hosts:
             await self._wait_started()
             call()
 
-        if self.islands.hosted and isinstance(self._world.clock, LoopClock):
+        if self.islands.hosted and isinstance(self._components.clock, LoopClock):
             self.spawn(wait(), node)
         else:
             call()
 
     async def wait_idle(self, timeout_s: float | None) -> bool:
         """Wait until the run and its host are idle; return False on timeout."""
-        activity, now = self._world.activity, asyncio.get_running_loop().time
+        activity, now = self._components.activity, asyncio.get_running_loop().time
         until_s = math.inf if timeout_s is None else now() + timeout_s
         while await activity.wait_idle(None if timeout_s is None else until_s - now()):
             if self._host is None:
@@ -235,9 +237,9 @@ class Hosts:
 
     def watching(self) -> WatchState:
         """Return the events that Node.js must currently report to Python."""
-        world, reports = self._world, self._world.reports
-        is_stepping = self._is_hooked() or world.queue.paused
-        hosted = [node for id, node in world.nodes.items() if id in self.islands.hosted]
+        components, reports = self._components, self._components.reports
+        is_stepping = self._is_hooked() or components.queue.paused
+        hosted = [node for id, node in components.nodes.items() if id in self.islands.hosted]
         ports = {}
         for node in hosted:
             ports[node.id] = [Interest.COPIES if node.taps else Interest(bool(node.on_given))]
@@ -246,7 +248,7 @@ class Hosts:
                     Interest.STEPS if is_stepping else self._interest(port, wires)
                 )
         heard = [id for id in ports if reports.completed or id in reports.routing.completes]
-        for id, node in world.nodes.items():
+        for id, node in components.nodes.items():
             is_seen = (
                 node.taps or node.extra or reports.completed or id in reports.routing.completes
             )
@@ -261,16 +263,16 @@ class Hosts:
             ports,
             heard,
             is_stepping,
-            world.custody.is_on,
+            components.custody.is_on,
             reports.routing.has_statuses,
             is_shown,
-            world.custody.has_stable_ids,
+            components.custody.has_stable_ids,
             self.matches_ids(),
         )
 
     def matches_ids(self) -> bool:
         """Return whether a node of the run recognizes the branches of a message by its id."""
-        plan = self._world.plan
+        plan = self._components.plan
         if self._matching[0] is not plan:
             configs = (node.config for node in plan.nodes.values())
             self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
@@ -282,12 +284,12 @@ class Hosts:
         return Interest.SAMPLES if port.is_observed else Interest.COUNTS
 
     def _tapped(self, ids: Iterable[str]) -> list[RunningNode]:
-        nodes = (self._world.nodes.get(id) for id in ids if id in self.islands.hosted)
+        nodes = (self._components.nodes.get(id) for id in ids if id in self.islands.hosted)
         return [node for node in nodes if node is not None and node.taps]
 
     def count(self, id: str, port: int, count: int, last: Message | None = None) -> None:
         """Count messages that the host has delivered itself, and show the last to observers."""
-        node = self._world.nodes.get(id)
+        node = self._components.nodes.get(id)
         if node is None:
             return
         if port < 0:
@@ -310,19 +312,19 @@ class Hosts:
             tapped(receiver.taps, ignore)(last)
 
     def deliver(self, sender: str, id: str, msg: Message) -> None:
-        if (node := self._world.nodes.get(id)) is not None:
+        if (node := self._components.nodes.get(id)) is not None:
             node.inbox_for(sender).deliver(msg)
-            self._world.limits.has_room(node.plan.container)  # makes it count what is queued
-        elif self._world.custody.is_on:
-            self._world.custody.give_up(id, msg, "it was removed or disabled")
+            self._components.limits.has_room(node.plan.container)  # makes it count what is queued
+        elif self._components.custody.is_on:
+            self._components.custody.give_up(id, msg, "it was removed or disabled")
 
     def handle(self, id: str, msg: Message) -> None:
         """Let Python's version of a hosted core node handle a message."""
-        node = self._world.nodes.get(id)
+        node = self._components.nodes.get(id)
         if node is None or node.target is None or id not in self.islands.hosted:
             self.deliver("", id, msg)
         else:
-            NodeContext(self._world, node).soon(self._handle, node, msg)
+            NodeContext(self._components, node).soon(self._handle, node, msg)
 
     def _handle(self, node: RunningNode, msg: Message) -> None:
         try:
@@ -330,13 +332,13 @@ class Hosts:
                 self._in_python[node.id] = self._python_target(node)
             self._in_python[node.id](msg)
         except Exception as error:  # noqa: BLE001 - the boundary of a node
-            self._world.reports.error(node, error, msg)
+            self._components.reports.error(node, error, msg)
 
     # the flow
 
     def entries(self) -> Mapping[str, Entry]:
         entries = {}
-        for id, node in self._world.plan.nodes.items():
+        for id, node in self._components.plan.nodes.items():
             config, entry = node.config, {**node.entry, "wires": [*map(list, node.wires)]}
             if config is not None and node.builtin_type and id in self.islands.hosted:
                 explicit = config.model_fields_set - config.absent.keys()  # Node-RED upgrades these
@@ -352,7 +354,7 @@ class Hosts:
 
     def document(self) -> Iterable[Mapping[str, Any]]:
         """Return the entries as the author wrote them."""
-        return self._world.plan.document
+        return self._components.plan.document
 
     def is_redeployed(self) -> bool:
         return self._deploys > 1
@@ -361,50 +363,50 @@ class Hosts:
         return self._starts.get(id, 0)
 
     def folder(self) -> FlowFolder:
-        folder: FlowFolder = self._world.services.get(FlowFolder, NO_FOLDER)
+        folder: FlowFolder = self._components.services.get(FlowFolder, NO_FOLDER)
         return folder
 
     def services(self) -> Mapping[type, Any]:
-        return self._world.services
+        return self._components.services
 
     def process_environment(self) -> Mapping[str, str]:
         """Return the variables that the run's processes get."""
-        return self._world.plan.environment.process
+        return self._components.plan.environment.process
 
     def containers(self) -> Mapping[str, tuple[str, str | None]]:
         """Return the name and the parent of each tab and subflow instance."""
         return {
             id: (str(each.entry.get("label") or each.entry.get("name") or ""), each.parent)
-            for id, each in self._world.plan.flow.containers.items()
+            for id, each in self._components.plan.flow.containers.items()
         }
 
     def context(self, id: str) -> NodeContext | None:
-        node = self._world.nodes.get(id)
-        return None if node is None else NodeContext(self._world, node)
+        node = self._components.nodes.get(id)
+        return None if node is None else NodeContext(self._components, node)
 
     def lend_contexts(
         self, recall: Callable[..., None], remove: Callable[[str, str], None]
     ) -> Loans:
-        return Loans(self._world.contexts, recall, remove)
+        return Loans(self._components.contexts, recall, remove)
 
     def env(self, container: str, group: str, name: str) -> Any:
-        return self._world.plan.environment.scope({"z": container, "g": group}).get(name)
+        return self._components.plan.environment.scope({"z": container, "g": group}).get(name)
 
     def report_loading(self, id: str, text: str) -> None:
         """Report that Node.js has not started a hosted node yet."""
-        self._world.commons.readiness.loading(id, text)
+        self._components.commons.readiness.loading(id, text)
 
     def report_loaded(self, id: str, failure: str = "") -> None:
         """Report that Node.js has started a hosted node, or why it could not."""
-        if (node := self._world.nodes.get(id)) is not None:
-            self._world.commons.readiness.loaded(node, failure)
+        if (node := self._components.nodes.get(id)) is not None:
+            self._components.commons.readiness.loaded(node, failure)
 
     def log(self, level: LogLevel, text: str) -> None:
         """Write a line that belongs to no node."""
-        self._world.reports.log(None, level, text)
+        self._components.reports.log(None, level, text)
 
     def spawn(self, work: Coroutine[Any, Any, None], node: RunningNode | None = None) -> None:
         """Keep the run busy while a coroutine runs, or until a node stops."""
-        task = self._world.activity.spawn(work, owner=node or "the community node host")
+        task = self._components.activity.spawn(work, owner=node or "the community node host")
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())

@@ -24,7 +24,7 @@ from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
-from vgd_kernel.engine.execution.world import Closer, World
+from vgd_kernel.engine.execution.world import Closer, RunComponents
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
@@ -63,16 +63,16 @@ class NodeContext(CooperationMixin):
     """One node's access to the run; `vgd_kernel.model.context.Context` documents each method."""
 
     __slots__ = (
-        "__weakref__", "_emit", "_node", "_world", "flow_id", "id", "name", "new_id", "node_type",
-        "now", "outputs", "random", "run_name", "send", "time",
+        "__weakref__", "_components", "_emit", "_node", "flow_id", "id", "name", "new_id",
+        "node_type", "now", "outputs", "random", "run_name", "send", "time",
     )  # fmt: skip
 
-    def __init__(self, world: World, node: RunningNode) -> None:
-        self._world = world
+    def __init__(self, components: RunComponents, node: RunningNode) -> None:
+        self._components = components
         self._node = node
         self.id = node.id
         self.node_type = node.type
-        self.name, self.run_name = node.name, world.run_name
+        self.name, self.run_name = node.name, components.run_name
         self.flow_id = node.plan.container
         self.outputs: tuple[Send, ...] = tuple(port.send for port in node.ports)
         if node.part_ids is not None and node.part_ids.is_stream:
@@ -81,8 +81,8 @@ class NodeContext(CooperationMixin):
             self.outputs = tuple(partial(self._send_current, send) for send in self.outputs)
         self.send: Send = self.outputs[0] if self.outputs else _drop
         self._emit: Emit | None = None
-        self.now, self.time = world.clock.now, world.clock.time
-        self.random, self.new_id = world.rng.random, world.new_id
+        self.now, self.time = components.clock.now, components.clock.time
+        self.random, self.new_id = components.rng.random, components.new_id
 
     def _send_current(self, send: Send, msg: Message) -> None:
         if self._node.refresh is not None:
@@ -95,13 +95,13 @@ class NodeContext(CooperationMixin):
 
     @property
     def commons(self) -> SharedRunState:
-        return self._world.commons
+        return self._components.commons
 
     @property
     def emit(self) -> Emit:
         """The function that sends Node-RED's return shapes; created on first use."""
         if self._emit is None:
-            self._emit = make_emit(self._node.ports, self._world.new_id, self.error)
+            self._emit = make_emit(self._node.ports, self._components.new_id, self.error)
             if (part_ids := self._node.part_ids) is not None:
                 self._emit = part_ids.emitting(self._emit, lambda: [*map(bool, self.wire_counts)])
         return self._emit
@@ -110,10 +110,10 @@ class NodeContext(CooperationMixin):
         if self._node.ports:
             if self._node.part_ids is not None:
                 msgs = self._node.part_ids.numbering(msgs)
-            self._world.send_all(self._node, iter(msgs))
+            self._components.send_all(self._node, iter(msgs))
 
     def done(self, msg: Message) -> None:
-        reports = self._world.reports
+        reports = self._components.reports
         if reports.completed is not None:
             reports.completed(self._node, msg, None)
         completes = reports.routing.completes
@@ -121,16 +121,16 @@ class NodeContext(CooperationMixin):
             reports.routing.complete(self._node, msg)
 
     def done_all(self, msgs: Iterable[Message]) -> None:
-        reports = self._world.reports
+        reports = self._components.reports
         if reports.completed is not None or self.id in reports.routing.completes:
             for msg in msgs:
                 self.done(msg)
 
     def error(self, error: str | BaseException, msg: Message | None = None) -> None:
-        self._world.reports.error(self._node, error, msg)
+        self._components.reports.error(self._node, error, msg)
 
     def log(self, text: str, *, level: LogLevel = "info", msg: Message | None = None) -> None:
-        self._world.reports.log(self._node, level, text, msg)
+        self._components.reports.log(self._node, level, text, msg)
 
     def status(
         self,
@@ -141,39 +141,39 @@ class NodeContext(CooperationMixin):
         details: Mapping[str, Any] | None = None,
     ) -> None:
         """Show a status beside the node; without arguments clear it."""
-        self._world.reports.status(self._node, fill, shape, text, details or {})
+        self._components.reports.status(self._node, fill, shape, text, details or {})
 
     def debug(self, msg: Message, value: Any, property: str) -> None:
         """Show a message in the debug panel; costs nothing without an observer."""
-        reports = self._world.reports
+        reports = self._components.reports
         if reports.shows_debug:
             copied = clone(msg)
             copied.pop(READ_FROM, None)
             shown = copied if value is msg else clone_value(value)
-            time_s = self._world.clock.time()
+            time_s = self._components.clock.time()
             reports.publish(DebugMessage(self.id, self.name, copied, shown, property, time_s))
 
     def display(self, bundle: dict[str, Any]) -> None:
         """Show a Jupyter MIME bundle beside the node and in the notebook."""
-        self._world.reports.publish(Displayed(self.id, bundle, self._world.clock.time()))
+        self._components.reports.publish(Displayed(self.id, bundle, self._components.clock.time()))
 
     @property
     def run_id(self) -> str:
-        return self._world.run_id
+        return self._components.run_id
 
     @property
     def completion_heard(self) -> bool:
-        reports = self._world.reports
+        reports = self._components.reports
         return reports.completed is not None or self.id in reports.routing.completes
 
     @property
     def may_defer(self) -> bool:
         """Whether no hook, checkpoint, listener, tap or receiver needs a computed payload."""
-        world, plan = self._world, self._node.plan
-        completes = world.reports.routing.completes
-        if world.hooks_read_payloads() or world.custody.is_on or self.id in completes:
+        components, plan = self._components, self._node.plan
+        completes = components.reports.routing.completes
+        if components.hooks_need_payloads() or components.custody.is_on or self.id in completes:
             return False
-        for node in (world.nodes.get(id) for port in plan.wires for id in port):
+        for node in (components.nodes.get(id) for port in plan.wires for id in port):
             if node is None or node.id in completes:
                 return False
             takes_deferred = getattr(node.plan.config, "takes_deferred", None)
@@ -186,25 +186,25 @@ class NodeContext(CooperationMixin):
     @property
     def failures_are_read(self) -> bool:
         """Return whether the run has catch nodes or a dead-letter queue."""
-        return self._world.reports.routing.has_catches or self._world.custody.is_available
+        return self._components.reports.routing.has_catches or self._components.custody.is_available
 
     @property
     def wire_counts(self) -> tuple[int, ...]:
         return tuple([len(port.inboxes) for port in self._node.ports])
 
     def upstream(self) -> dict[str, UpstreamNode]:
-        return upstream_of(self._world, self.id)
+        return upstream_of(self._components, self.id)
 
     def is_working(self, nodes: Collection[str]) -> bool:
         """Return whether some nodes may still send without a new event."""
-        return is_working(self._world, nodes)
+        return is_working(self._components, nodes)
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         def hear(failed: str, author: str, error: object, msg: Message | None, _: bool) -> None:
             call(author, msg)
 
-        self._world.reports.on_error.append(hear)
-        self.on_close(lambda: self._world.reports.on_error.remove(hear))
+        self._components.reports.on_error.append(hear)
+        self.on_close(lambda: self._components.reports.on_error.remove(hear))
 
     @property
     def label(self) -> str:
@@ -213,13 +213,13 @@ class NodeContext(CooperationMixin):
     @property
     def senders(self) -> list[tuple[str, str]]:
         """Return id and name of the sender of each wire into this node."""
-        return senders(self._world.plan.nodes, self.id)
+        return senders(self._components.plan.nodes, self.id)
 
     @property
     def only_receiver(self) -> Callable[[Message], Any] | None:
         """The target at the end of output 0's only wire; None if it cannot be called directly."""
         ports, part_ids = self._node.ports, self._node.part_ids
-        if part_ids is not None and self._world.custody.has_stable_ids:
+        if part_ids is not None and self._components.custody.has_stable_ids:
             return None  # what it sends must be numbered
         if not ports or len(ports[0].inboxes) != 1 or ports[0].is_observed:
             return None
@@ -230,82 +230,86 @@ class NodeContext(CooperationMixin):
         self._node.ports[port].add(more)
 
     def behind(self, handler: Callable[[Message], Any]) -> int | None:
-        return self._world.queue.behind()
+        return self._components.queue.behind()
 
     def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
         """Dequeue the consecutive messages that come next for this node."""
-        return self._world.queue.take_next(handler, most)
+        return self._components.queue.take_next(handler, most)
 
     def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
         """Return messages for this node among the next that are queued."""
-        return self._world.queue.upcoming(handler, most)
+        return self._components.queue.upcoming(handler, most)
 
     @property
     def order_is_seen(self) -> bool:
         """Return whether others could notice that this node handles a message early."""
-        return self.id not in self._world.order.free
+        return self.id not in self._components.order.free
 
     def source_id(self) -> str:
         """Return an ID for a message that this node originates."""
-        return self._world.source_id(self._node)
+        return self._components.source_id(self._node)
 
     def soon(self, call: Callable[..., None], *args: Any) -> None:
         """Call when what is queued now has been handled."""
-        self._world.fire(self._node).deliver(QueuedCall(call, args))
+        self._components.fire(self._node).deliver(QueuedCall(call, args))
 
     def next(self, call: Callable[..., None], *args: Any) -> None:
         """Call before anything else that is queued is handled."""
-        self._world.queue.queue_first(self._world.fire(self._node).target, QueuedCall(call, args))
+        self._components.queue.queue_first(
+            self._components.fire(self._node).target, QueuedCall(call, args)
+        )
 
     def after(self, delay_s: float, call: Callable[..., None], *args: Any) -> Timer:
         """Call later on the loop, once."""
-        return self._world.timers.after(self._world.fire(self._node), delay_s, call, args)
+        return self._components.timers.after(self._components.fire(self._node), delay_s, call, args)
 
     def after_start(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
-        self._world.when_started(self._node, partial(self.after, delay_s, call, *args))
+        self._components.when_started(self._node, partial(self.after, delay_s, call, *args))
 
     def every(self, interval_s: float, call: Callable[..., None], *args: Any) -> Timer:
         """Call repeatedly on the loop, starting after one interval."""
-        return self._world.timers.every(self._world.fire(self._node), interval_s, call, args)
+        return self._components.timers.every(
+            self._components.fire(self._node), interval_s, call, args
+        )
 
     def at(self, when: Callable[[float], float], call: Callable[..., None]) -> Timer:
         """Call at wall-clock times."""
-        return self._world.timers.at(self._world.fire(self._node), when, call)
+        return self._components.timers.at(self._components.fire(self._node), when, call)
 
     def spawn(self, work: Coroutine[Any, Any, None], *, source: bool = False) -> None:
         """Run a coroutine in a task, and report its exception as an error of the node."""
-        if self._world.activity.closed:
+        if self._components.activity.closed:
             work.close()
             return
         if self._node.target is None:
             self.commons.readiness.observe_task(self._node)
         guarded = self._guard(work, is_background=source or self._node.target is None)
-        task = self._world.activity.spawn(guarded, owner=self._node, source=source)
+        task = self._components.activity.spawn(guarded, owner=self._node, source=source)
         if task is not None:  # a task that is cancelled before its first step leaves its work open
             task.add_done_callback(lambda task: work.close())
-            custody = self._world.custody
+            custody = self._components.custody
             if custody.is_on and not source:
-                _, msg = self._world.queue.current() or (None, None)
+                _, msg = self._components.queue.current() or (None, None)
                 if isinstance(msg, dict) and not custody.was_held(msg):
                     task.add_done_callback(partial(custody.drop_after, custody.take(self.id, msg)))
 
     @property
     def deliveries(self) -> Deliveries:
         """The tracker of messages from sources that expect acknowledgements."""
-        return self._world.custody
+        return self._components.custody
 
     def hold(self, msg: Message) -> Release | None:
         """Keep a message pending until the result is called; None if nothing is tracked."""
-        custody = self._world.custody
+        custody = self._components.custody
         return custody.hold(self.id, msg) if custody.is_on else None
 
     def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
         """Call something when the run has stopped, even if this node is closed earlier."""
-        self._world.run_closers.append((self._node, call))
+        self._components.run_closers.append((self._node, call))
 
     def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
         """Count the messages in the node's own input queue as pending."""
-        self._world.custody.watch(self.id, backlog)
+        self._components.custody.watch(self.id, backlog)
 
     async def _guard(self, work: Awaitable[None], *, is_background: bool) -> None:
         try:
@@ -317,34 +321,36 @@ class NodeContext(CooperationMixin):
 
     def on_close(self, call: Closer) -> None:
         """Call at stop, in reverse order of registration."""
-        self._world.closers.append((self._node, call))
+        self._components.closers.append((self._node, call))
 
     def watch_inputs(self, missing: Callable[[], str]) -> None:
         """Register a function that names the input that the node still waits for."""
-        watched = self._world.commons.missing_inputs
+        watched = self._components.commons.missing_inputs
         watched[self.id] = missing
         self.on_close(partial(watched.__delitem__, self.id))
 
     @property
     def may_lack_inputs(self) -> bool:
         """Whether a branch to this node was not taken, or a later run may bring its inputs."""
-        return self.commons.persister is not None or follows_untaken_branch(self._world, self.id)
+        return self.commons.persister is not None or follows_untaken_branch(
+            self._components, self.id
+        )
 
     @property
     def has_room(self) -> bool:
-        return self._world.limits.has_room(self.flow_id)
+        return self._components.limits.has_room(self.flow_id)
 
     async def room(self) -> None:
         """Wait until the flow can take more messages."""
-        await self._world.limits.room(self.flow_id)
+        await self._components.limits.room(self.flow_id)
 
     def on_room(self, call: Callable[[bool], None]) -> None:
         """Call with False when the flow is full, with True when it has room again."""
-        self.on_close(self._world.limits.of(self.flow_id).listen(call))
+        self.on_close(self._components.limits.of(self.flow_id).listen(call))
 
     def press(self) -> Callable[[], None]:
         """Pause the flow's sources until the returned function is called."""
-        return self._world.limits.of(self.flow_id).press()
+        return self._components.limits.of(self.flow_id).press()
 
     @property
     def resources(self) -> Mapping[str, float]:
@@ -353,88 +359,97 @@ class NodeContext(CooperationMixin):
 
     def env(self, name: str) -> Any:
         """Return an environment value, or UNDEFINED."""
-        return self._world.plan.environment.get(self._node.plan.entry, name)
+        return self._components.plan.environment.get(self._node.plan.entry, name)
 
     def env_names(self) -> Iterable[str]:
         """Return the names of the environment values of all levels."""
-        return self._world.plan.environment.names(self._node.plan.entry)
+        return self._components.plan.environment.names(self._node.plan.entry)
 
     @property
     def process_environment(self) -> Mapping[str, str]:
         """Return the variables of the process alone."""
-        return self._world.plan.environment.process
+        return self._components.plan.environment.process
 
     @property
     def state(self) -> MutableMapping[str, Any]:
         """Values of this node that survive a restart."""
-        return self._world.contexts.state(self.id)
+        return self._components.contexts.state(self.id)
 
     def keep(self, held: Callable[[], Iterable[Any]]) -> list[Any]:
         """Register the node's held items for persistence; return those saved earlier."""
         config = self._node.plan.config
         mode = f"{self.node_type}/{config.holding_mode() if config is not None else ''}"
-        return self._world.contexts.hold(self.id, held, mode)
+        return self._components.contexts.hold(self.id, held, mode)
 
     def context(self, scope: Scope) -> ContextStore:
-        return self._world.contexts.store(scope, self.id, self.flow_id)
+        return self._components.contexts.store(scope, self.id, self.flow_id)
 
     def config_node(self, id: str) -> Any:
         """Return the started config node (its frozen config), None when there is none."""
-        node = self._world.nodes.get(id)
+        node = self._components.nodes.get(id)
         config = node.plan.config if node is not None and node.target is not None else None
         return config if config is not None and config.spec.config else None
 
     def link(self, target: Any, *, by_name: bool = False) -> Send:
         """Return a function that delivers a message to a link in node."""
-        return self._world.links.find(target, self.flow_id, by_name=by_name).receive
+        return self._components.links.find(target, self.flow_id, by_name=by_name).receive
 
     def on_link_return(self, call: Answer) -> None:
         """Set the handler for messages that return from this node's link calls."""
-        self._world.links.register(self.id, call)
+        self._components.links.register(self.id, call)
 
     def link_return(self, caller: str, call: str, msg: Message) -> bool:
-        return self._world.links.give_back(caller, call, msg)
+        return self._components.links.give_back(caller, call, msg)
 
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
         """Subscribe to the run's errors that no catch node handled."""
-        self._world.reports.uncaught.append(call)
-        self.on_close(lambda: self._world.reports.uncaught.remove(call))
+        self._components.reports.uncaught.append(call)
+        self.on_close(lambda: self._components.reports.uncaught.remove(call))
 
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
         """Subscribe to the run's errors after which a link call can no longer return."""
 
         def on_caught(text: str, msg: Message) -> None:
-            if not catches_may_return(self._world.plan):
+            if not catches_may_return(self._components.plan):
                 call(text, msg)
 
         self.on_uncaught(call)
-        self._world.reports.caught.append(on_caught)
-        self.on_close(lambda: self._world.reports.caught.remove(on_caught))
+        self._components.reports.caught.append(on_caught)
+        self.on_close(lambda: self._components.reports.caught.remove(on_caught))
 
     def label_of(self, node: str) -> str:
-        plan = self._world.plan
+        plan = self._components.plan
         if node in plan.nodes:
             return plan.nodes[node].label
         return entry_name(plan.document.entry(node)) if node in plan.document else node
 
     def receivers(self, node: str) -> list[tuple[str, Node | None]]:
-        plans = self._world.plan.nodes
+        plans = self._components.plan.nodes
         return [(id, plans[id].config) for wires in plans[node].wires for id in wires]
 
     def handled(self, *, is_on_loop: bool) -> Message | None:
-        return self._world.reports.handled() if is_on_loop else (handling.get() or (None, None))[1]
+        return (
+            self._components.reports.handled()
+            if is_on_loop
+            else (handling.get() or (None, None))[1]
+        )
 
     def count(self, amounts: Mapping[str, float]) -> None:
-        self._world.reports.count(self._node, amounts)
+        self._components.reports.count(self._node, amounts)
 
     def service(self, protocol: type[ServiceT]) -> ServiceT:
         if protocol is Guard:
-            guard, config = guard_for(self._world.services, self.run_name), self._node.plan.config
+            guard, config = (
+                guard_for(self._components.services, self.run_name),
+                self._node.plan.config,
+            )
             is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
             return cast("ServiceT", guard.under(TRUSTED) if is_exempt else guard)
-        service: ServiceT | None = self._world.services.get(protocol)
+        service: ServiceT | None = self._components.services.get(protocol)
         if service is None:
-            names = ", ".join(sorted(known.__name__ for known in self._world.services)) or "none"
+            names = (
+                ", ".join(sorted(known.__name__ for known in self._components.services)) or "none"
+            )
             raise PlatformError(
                 f"{self._node} requires the service {protocol.__name__}, but this run provides "
                 f"{names}. Start the flow with vgd_kernel.app, or pass the service in "
@@ -443,12 +458,12 @@ class NodeContext(CooperationMixin):
         return service
 
     def graph_steps(self) -> GraphSteps:
-        return GraphSteps(self._world, self.id)
+        return GraphSteps(self._components, self.id)
 
     # `vgd_kernel.model.runtime.platform_context.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
-        plans = {id: node.plan.config for id, node in self._world.nodes.items()}
+        plans = {id: node.plan.config for id, node in self._components.nodes.items()}
         return {id: config for id, config in plans.items() if config is not None}
 
     def failure(self, node: str) -> str:
@@ -457,7 +472,7 @@ class NodeContext(CooperationMixin):
 
     def obstacle(self, is_end: diagnosis.IsEnd) -> Fault | None:
         """Return a left-out node that keeps this node's messages from arriving."""
-        return diagnosis.obstacle(self._world, self.id, is_end)
+        return diagnosis.obstacle(self._components, self.id, is_end)
 
     def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
         """Return the endpoints with a name, by the ID of the node that publishes each."""
@@ -466,7 +481,7 @@ class NodeContext(CooperationMixin):
 
     def observe_streams(self, msgid: str, observer: StreamObserver) -> Callable[[], None]:
         """Set the stream observer of a message; return a function that removes it."""
-        stream_observers = self._world.stream_observers
+        stream_observers = self._components.stream_observers
         stream_observers[msgid] = observer
 
         def forget() -> None:
@@ -488,7 +503,7 @@ class NodeContext(CooperationMixin):
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming a response, and notify the message's observer of its start and end."""
         pieces = super().pieces(msg, send=send)
-        observer = self._world.stream_observers.get(str(msg.get("_msgid", "")))
+        observer = self._components.stream_observers.get(str(msg.get("_msgid", "")))
         if observer is not None:
             observer.began(self.id, msg)
             pieces.on_end = partial(observer.ended, self.id)
@@ -503,9 +518,13 @@ def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
     return [(each, nodes[each].name) for each in ids]
 
 
-def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
+def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
     """Return a node and all that lead to it. This scans all wires, so it suits slow nodes only."""
-    plans, entries, left_out = world.plan.nodes, world.plan.flow.nodes, diagnosis.left_out(world)
+    plans, entries, left_out = (
+        components.plan.nodes,
+        components.plan.flow.nodes,
+        diagnosis.left_out(components),
+    )
     senders: dict[str, list[str]] = {}
     for sender, entry in entries.items():
         for target in dict.fromkeys(target for _, target in wires_of(entry)):
@@ -526,12 +545,12 @@ def upstream_of(world: World, id: str) -> dict[str, UpstreamNode]:
     return nodes
 
 
-def is_working(world: World, ids: Collection[str]) -> bool:
+def is_working(components: RunComponents, ids: Collection[str]) -> bool:
     """Return whether any message is queued or paused, or one of some nodes has a task or timer."""
-    nodes = {world.nodes[id] for id in ids if id in world.nodes}
+    nodes = {components.nodes[id] for id in ids if id in components.nodes}
     return (
-        bool(world.queue.pending)
-        or world.holds_messages()
-        or not nodes.isdisjoint(world.activity.working_owners())
-        or world.timers.is_pending({node.fire for node in nodes if node.fire is not None})
+        bool(components.queue.pending)
+        or components.holds_messages()
+        or not nodes.isdisjoint(components.activity.working_owners())
+        or components.timers.is_pending({node.fire for node in nodes if node.fire is not None})
     )

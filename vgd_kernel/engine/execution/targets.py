@@ -15,7 +15,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.engine.scheduling.watchdog import is_node_error
@@ -84,14 +84,14 @@ def tapped(taps: tuple[Tap, ...], target: Target) -> Target:
 def asynchronous(
     node: RunningNode,
     receive: Callable[[Message], Any],
-    world: World,
+    components: RunComponents,
     done: Callable[[Message], None] | None,
     *,
     defers_done: bool = False,
 ) -> Target:
     """Return a target that handles each message in a separate task."""
-    spawn, reports, custody = world.activity.spawn, world.reports, world.custody
-    samples, load = node.measured(), world.limits.of(node.plan.container)
+    spawn, reports, custody = components.activity.spawn, components.reports, components.custody
+    samples, load = node.measured(), components.limits.of(node.plan.container)
     samples.waits = True
     defers_done = defers_done or getattr(node.plan.config, "defers_done", False)
 
@@ -134,12 +134,15 @@ def asynchronous(
 
 
 def pipelined(
-    node: RunningNode, pipeline: Pipeline, world: World, done: Callable[[Message], None] | None
+    node: RunningNode,
+    pipeline: Pipeline,
+    components: RunComponents,
+    done: Callable[[Message], None] | None,
 ) -> Target:
     """Return a target like that of `asynchronous`, but with one task per batch of messages."""
-    activity, reports, custody = world.activity, world.reports, world.custody
+    activity, reports, custody = components.activity, components.reports, components.custody
     keys: dict[int, int] = {}  # of the messages in custody, by their identity
-    samples, load = node.measured(), world.limits.of(node.plan.container)
+    samples, load = node.measured(), components.limits.of(node.plan.container)
     samples.waits = True
     filling: Batch | None = None
 
@@ -206,7 +209,9 @@ def pipelined(
             batch.open = 1
             pipeline.submit(msg, batch)
             pipeline.flush()
-            if not world.queue.behind():  # a quick answer saves the task, and turns of the loop
+            if (
+                not components.queue.behind()
+            ):  # a quick answer saves the task, and turns of the loop
                 copy_context().run(pipeline.expect)
             if batch.open:
                 filling = batch
@@ -217,7 +222,7 @@ def pipelined(
             pipeline.submit(msg, batch)
 
     def show(fill: StatusFill, text: str) -> None:
-        status = StatusChanged(node.id, fill, "ring", text, world.clock.time(), {})
+        status = StatusChanged(node.id, fill, "ring", text, components.clock.time(), {})
         reports.statuses[node.id] = status
         reports.publish(status)
 
@@ -225,7 +230,7 @@ def pipelined(
     return begin
 
 
-def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Target:
+def in_turns(node: RunningNode, receive: Target, components: RunComponents, most: int) -> Target:
     """Return a target that lets a message's effects advance before it takes the next message.
 
     Node-RED's switch does this (``processMessageQueue`` in ``10-switch.js``): it handles a message,
@@ -237,8 +242,8 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
     """
     begin: Callable[[Message], Steps | None] = getattr(receive, "steps", receive)
     waiting: deque[Message] = deque()
-    world.custody.watch(node.id, lambda: waiting)
-    load = world.limits.of(node.plan.container)
+    components.custody.watch(node.id, lambda: waiting)
+    load = components.limits.of(node.plan.container)
     steps: Steps | None = None
     busy = False
 
@@ -249,7 +254,7 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
             if steps is not None:
                 step(steps)
         finally:
-            world.fire(node).deliver(turn)
+            components.fire(node).deliver(turn)
 
     def step(left: Steps) -> None:
         nonlocal steps
@@ -264,14 +269,14 @@ def in_turns(node: RunningNode, receive: Target, world: World, most: int) -> Tar
             try:
                 step(steps)
             finally:
-                world.fire(node).deliver(turn)
+                components.fire(node).deliver(turn)
         elif waiting:
             msg = waiting.popleft()
             load.end()
             try:
                 handle(msg)
             except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
-                world.reports.error(node, error, msg)
+                components.reports.error(node, error, msg)
         else:
             busy = False
 

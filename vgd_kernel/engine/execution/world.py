@@ -1,4 +1,4 @@
-"""`World`, the container for the nodes and the components of a run."""
+"""`RunComponents`, the container for the nodes and subsystems of a run."""
 
 import random
 from collections.abc import (
@@ -33,7 +33,7 @@ Closer = Callable[[], Awaitable[None] | None]
 
 
 @dataclass(slots=True)
-class World:
+class RunComponents:
     """The nodes and components of a run. A deployment replaces the plan and its derived data.
 
     Attributes:
@@ -52,7 +52,7 @@ class World:
         custody: Tracks the messages whose sources expect an acknowledgement.
         when_started: Makes a call for a node once Node-RED's runtime has started its nodes.
         stream_observers: The stream observer of each message, by message ID.
-        hooks_read_payloads: Returns whether any hook may read payloads.
+        hooks_need_payloads: Returns whether any hook may read payloads.
         holds_messages: Returns whether the debugger has paused any message.
     """
 
@@ -84,5 +84,5 @@ class World:
     when_started: Callable[[RunningNode, Callable[[], object]], None] = field(init=False)
     commons: SharedRunState = field(default_factory=SharedRunState)
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
-    hooks_read_payloads: Callable[[], bool] = bool
+    hooks_need_payloads: Callable[[], bool] = bool
     holds_messages: Callable[[], bool] = bool

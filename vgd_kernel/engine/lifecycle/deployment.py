@@ -14,7 +14,7 @@ from typing import cast
 
 from vgd_kernel.engine.delivery.links import LINK_IN
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.planning.compile import (
     NodePlan,
@@ -159,26 +159,28 @@ def _enclosing(plan: Plan, id: str) -> list[str]:
     return ids
 
 
-async def deploy(world: World, change: Change, starter: Starter, scheduler: Scheduler) -> Deployed:
+async def deploy(
+    components: RunComponents, change: Change, starter: Starter, scheduler: Scheduler
+) -> Deployed:
     """Stop nodes, switch to the new plan, and start its nodes that are not running."""
-    nodes = world.nodes
+    nodes = components.nodes
     scheduler.unroll()  # messages already sent follow the old wires
     stopped = change.stopped
     in_order = stopped if len(stopped) < 2 else [id for id in nodes if id in stopped]
     stopping = [nodes[id] for id in in_order]
-    custody = world.custody
+    custody = components.custody
     if change.keeps_data:
-        world.contexts.suspend(stopped)
+        components.contexts.suspend(stopped)
     if stopping:
         custody.begin_restart(stopped, stopped - change.plan.nodes.keys())
-        await starter.stop(_in_closing_order(world.plan, change.closing, stopping))
+        await starter.stop(_in_closing_order(components.plan, change.closing, stopping))
         custody.collect(stopped)
-    was_heard, was_free = world.reports.routing.completes.keys(), world.order.free
-    rewired = _apply_plan(world, change, scheduler)
+    was_heard, was_free = components.reports.routing.completes.keys(), components.order.free
+    rewired = _apply_plan(components, change, scheduler)
     starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
     starter.reshare_clones(nodes[id] for id in rewired)
-    heard_anew = was_heard ^ world.reports.routing.completes.keys()
-    for id in heard_anew | (was_free ^ world.order.free):
+    heard_anew = was_heard ^ components.reports.routing.completes.keys()
+    for id in heard_anew | (was_free ^ components.order.free):
         if id in nodes:
             starter.renew(nodes[id])
     with without_collector():
@@ -206,19 +208,19 @@ def _in_closing_order(
     return dict.fromkeys(sorted(nodes, key=place))
 
 
-def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]:
+def _apply_plan(components: RunComponents, change: Change, scheduler: Scheduler) -> list[str]:
     """Switch the run to a new plan; return the IDs of the rewired nodes."""
-    nodes, plan, rewired = world.nodes, change.plan, []
+    nodes, plan, rewired = components.nodes, change.plan, []
     gone = [id for id in change.stopped if id not in plan.nodes]
-    wired_anew = {id for id in change.touched if _is_rewired(id, world.plan, plan)}
+    wired_anew = {id for id in change.touched if _is_rewired(id, components.plan, plan)}
     for id in change.stopped:
-        container = world.plan.flow.containers.get(nodes[id].plan.container)
+        container = components.plan.flow.containers.get(nodes[id].plan.container)
         if not change.keeps_data:
-            world.contexts.forget_node(
+            components.contexts.forget_node(
                 id, nodes[id].plan.container, keeps_context=id in change.moved
             )
         if (container and container.parent is not None) or id not in plan.nodes:
-            world.reports.forget_status(nodes[id])
+            components.reports.forget_status(nodes[id])
     before = dict(nodes) if gone else nodes
     for id in gone:
         del nodes[id]
@@ -234,13 +236,17 @@ def _apply_plan(world: World, change: Change, scheduler: Scheduler) -> list[str]
             rewired.append(id)
     for id in rewired:
         nodes[id].rewire(plan.nodes[id], before, nodes)
-    world.plan, world.readers, world.order = plan, Readers(plan.nodes), OrderAnalysis(plan.nodes)
-    world.contexts.flow = plan.flow
-    if change.listeners or world.reports.routing.receipts.is_used:
-        world.reports.routing = Routing(plan, nodes, world.new_id)
-        world.links.update(plan, nodes)
-        world.contexts.clean(plan.flow)
-        world.limits.configure(plan.flow)
+    components.plan, components.readers, components.order = (
+        plan,
+        Readers(plan.nodes),
+        OrderAnalysis(plan.nodes),
+    )
+    components.contexts.flow = plan.flow
+    if change.listeners or components.reports.routing.receipts.is_used:
+        components.reports.routing = Routing(plan, nodes, components.new_id)
+        components.links.update(plan, nodes)
+        components.contexts.clean(plan.flow)
+        components.limits.configure(plan.flow)
     return rewired
 
 
@@ -271,7 +277,7 @@ class Deployer:
         entries: Entries,
         registry: Registry,
         environment: Mapping[str, str],
-        world: World,
+        components: RunComponents,
         starter: Starter,
         scheduler: Scheduler,
     ) -> None:
@@ -281,14 +287,14 @@ class Deployer:
         self._references: References | None = None
         self._registry = registry
         self._environment = environment
-        self._world = world
+        self._components = components
         self._starter = starter
         self._scheduler = scheduler
 
     def plan(self, document: FlowDocument, kind: DeployKind, *, strict: bool) -> PlannedDeployment:
         """Return what a deployment would do, without changing the run."""
         document = with_known(document, self._entries)
-        entries, before = document.by_id(), self._world.plan
+        entries, before = document.by_id(), self._components.plan
         references = self._references or References(self._entries)
         self._references = None  # until the document is accepted
         with without_collector():
@@ -310,13 +316,13 @@ class Deployer:
         hosts = self._starter.hosts
         moved = hosts.islands.hosted ^ hosts.islands_of(change.plan, change.stopped).hosted
         # a broker that kept its connection would compete with its copy on the other engine
-        nodes = self._world.nodes.items() if moved else ()
+        nodes = self._components.nodes.items() if moved else ()
         uses = {
             id: n.plan.entry.get("broker") for id, n in nodes if n.type in ("mqtt in", "mqtt out")
         }
         brokers = {str(broker) for id, broker in uses.items() if id in moved}
         moved |= brokers | {id for id, broker in uses.items() if broker in brokers}
-        moved = frozenset(id for id in moved - change.stopped if id in self._world.nodes)
+        moved = frozenset(id for id in moved - change.stopped if id in self._components.nodes)
         if not moved:
             return change
         stopped, touched = change.stopped | moved, change.plan.nodes.keys()
@@ -324,7 +330,7 @@ class Deployer:
 
     def _to_retry(self) -> set[str]:
         """Return the nodes that did not start, and those that use such a config node."""
-        nodes, faults = self._world.nodes, self._world.commons.readiness.faults
+        nodes, faults = self._components.nodes, self._components.commons.readiness.faults
         failed = {each.node for each in faults(nodes) if each.kind == "not-started"}
         failed |= self._starter.failures().keys()
         configs = [id for id in failed if (config := nodes[id].plan.config) and config.spec.config]
@@ -336,8 +342,8 @@ class Deployer:
         }
 
     async def deploy(self, planned: PlannedDeployment) -> Deployed:
-        known = set(self._world.plan.problems)
-        moved = [self._world.nodes[id] for id in sorted(planned.change.moved)]
+        known = set(self._components.plan.problems)
+        moved = [self._components.nodes[id] for id in sorted(planned.change.moved)]
         text = ""
         if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
             text = (
@@ -345,16 +351,16 @@ class Deployer:
                 "context.x are lost"
             )
             text = f"Unmodified nodes change their engine and restart: {names}. {text}."
-            self._world.reports.log(None, "warn", text)
-        deployed = await deploy(self._world, planned.change, self._starter, self._scheduler)
+            self._components.reports.log(None, "warn", text)
+        deployed = await deploy(self._components, planned.change, self._starter, self._scheduler)
         self._entries, self._references = planned.entries, planned.references
         self.report_bad_configs(known)
         return replace(deployed, warning=text)
 
     def report_bad_configs(self, known: Collection[Problem] = ()) -> None:
         """Report the nodes left out because of an invalid config, except for known problems."""
-        world = self._world
-        for problem in world.plan.problems:
-            left_out = problem.code == "config" and problem.node not in world.nodes
+        components = self._components
+        for problem in components.plan.problems:
+            left_out = problem.code == "config" and problem.node not in components.nodes
             if left_out and problem.severity == "error" and problem not in known:
-                world.reports.problem(problem)
+                components.reports.problem(problem)

@@ -78,14 +78,14 @@ class GcController:
             self._timer.cancel()
 
     def _tick(self) -> None:
-        self.look()
+        self.collect_if_due()
         self._timer = asyncio.get_running_loop().call_later(CHECK_S, self._tick)
 
     def note_large(self) -> None:
         """Record a large temporary allocation, so that memory is trimmed soon."""
         self._large = True
 
-    def look(self) -> None:
+    def collect_if_due(self) -> None:
         """Collect and trim memory if that is worthwhile and the queue is short."""
         many = gc.get_count()[0] > YOUNG_OBJECTS
         if not (many or self._large or self._sweeps) or self._waiting() > SHORT_QUEUE:

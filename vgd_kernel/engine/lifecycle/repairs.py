@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
 from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.scheduling.clock import TimerHandle
@@ -16,9 +16,9 @@ class Repairs:
     """The operations that healing applies to a run. Use it only on the run's loop."""
 
     def __init__(
-        self, world: World, starter: Starter, scheduler: Scheduler, deployer: Deployer
+        self, components: RunComponents, starter: Starter, scheduler: Scheduler, deployer: Deployer
     ) -> None:
-        self._world = world
+        self._components = components
         self._starter = starter
         self._scheduler = scheduler
         self._deployer = deployer
@@ -36,18 +36,18 @@ class Repairs:
         """
         async with self._deployer.lock:
             scope = self._scope(id)
-            plan = self._world.nodes[id].plan
+            plan = self._components.nodes[id].plan
             if plan.config is None or plan.config.spec.config:
                 raise FlowError(
                     f'"{plan.label}" is a config node or a subflow and cannot be restarted by '
                     "itself. Restart the replica instead."
                 )
             if reset:
-                self._contexts_before[id] = self._world.contexts.read(scope)
+                self._contexts_before[id] = self._components.contexts.read(scope)
             change = Change(
-                self._world.plan, frozenset({id}), (id,), listeners=False, keeps_data=not reset
+                self._components.plan, frozenset({id}), (id,), listeners=False, keeps_data=not reset
             )
-            await deploy(self._world, change, self._starter, self._scheduler)
+            await deploy(self._components, change, self._starter, self._scheduler)
 
     def restore(self, id: str) -> None:
         """Give a node back the context that it had before its last reset.
@@ -56,7 +56,7 @@ class Repairs:
             UnknownNodeError: No such node runs.
             FlowError: That would overwrite values that the node has set since.
         """
-        scope, contexts = self._scope(id), self._world.contexts
+        scope, contexts = self._scope(id), self._components.contexts
         before = self._contexts_before.get(id, {})
         if newer := sorted(before.keys() & contexts.read(scope).keys()):
             values = ", ".join(f"{key} was {before[key]!r:.60}" for key in newer[:5])
@@ -69,21 +69,21 @@ class Repairs:
 
     def in_progress(self) -> set[str]:
         """Return the ids of the nodes whose handlers are waiting for something."""
-        owners = self._world.activity.working_owners()
-        return {id for id, node in self._world.nodes.items() if node in owners}
+        owners = self._components.activity.working_owners()
+        return {id for id, node in self._components.nodes.items() if node in owners}
 
     def _scope(self, id: str) -> str:
-        node = self._world.nodes.get(id)
+        node = self._components.nodes.get(id)
         if node is None:
             raise UnknownNodeError(
                 f'Node "{id}" is not running here. Use the ID of a running node.'
             )
-        return self._world.contexts.node_scope(id, node.plan.container)
+        return self._components.contexts.node_scope(id, node.plan.container)
 
     def tabs(self) -> list[dict[str, Any]]:
         """Return the queue limits of the tabs, the fullest tab first."""
-        containers = self._world.plan.flow.containers
-        loads = [load for id, load in self._world.limits.loads().items() if id in containers]
+        containers = self._components.plan.flow.containers
+        loads = [load for id, load in self._components.limits.loads().items() if id in containers]
         loads.sort(key=lambda load: -(load.queued + load.in_flight) / load.limit.limit)
         return [
             {
@@ -96,7 +96,7 @@ class Repairs:
         ]
 
     def _load(self, tab: str) -> Load:
-        load = self._world.limits.loads().get(tab)
+        load = self._components.limits.loads().get(tab)
         if load is None:
             raise UnknownNodeError(f'Tab "{tab}" is not running here. Use the ID of a running tab.')
         return load
@@ -120,7 +120,7 @@ class Repairs:
         load = self._load(tab)
         timer, ease = self._pauses.pop(tab, (None, None))
         if seconds > 0:
-            clock = self._world.clock
+            clock = self._components.clock
             ending = clock.call_at(clock.now() + seconds, self.pause, tab, 0)
             self._pauses[tab] = ending, load.press()
         if timer is not None and ease is not None:

@@ -9,28 +9,28 @@ import inspect
 from collections.abc import Awaitable, Collection
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import Closer, World
+from vgd_kernel.engine.execution.world import Closer, RunComponents
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
 
 STOP_LIMIT_S = 2.0
 """Seconds that all tasks and nodes of a run have to end."""
 
 
-async def close_nodes(world: World) -> None:
+async def close_nodes(components: RunComponents) -> None:
     """Cancel all tasks, then close the nodes."""
-    closers, world.closers = world.closers, []
-    await _end(world, await world.activity.cancel(STOP_LIMIT_S / 2), closers)
-    closers, world.run_closers = world.run_closers, []
-    await _end(world, [], closers)
+    closers, components.closers = components.closers, []
+    await _end(components, await components.activity.cancel(STOP_LIMIT_S / 2), closers)
+    closers, components.run_closers = components.run_closers, []
+    await _end(components, [], closers)
 
 
-async def close_some(world: World, nodes: Collection[RunningNode]) -> None:
+async def close_some(components: RunComponents, nodes: Collection[RunningNode]) -> None:
     """Cancel the tasks of the given nodes, then close the nodes in order."""
     place = {node: number for number, node in enumerate(nodes)}
-    closers = [closer for closer in world.closers if closer[0] in place]
+    closers = [closer for closer in components.closers if closer[0] in place]
     closers.sort(key=lambda closer: place[closer[0]])
-    world.closers = [closer for closer in world.closers if closer[0] not in nodes]
-    await _end(world, await world.activity.cancel_of(nodes, STOP_LIMIT_S / 2), closers)
+    components.closers = [closer for closer in components.closers if closer[0] not in nodes]
+    await _end(components, await components.activity.cancel_of(nodes, STOP_LIMIT_S / 2), closers)
 
 
 def _in_order(closers: list[tuple[RunningNode, Closer]]) -> list[tuple[RunningNode, Closer]]:
@@ -50,19 +50,21 @@ def _is_config(node: RunningNode) -> bool:
     return config is not None and config.spec.config
 
 
-async def _end(world: World, hanging: list[str], closers: list[tuple[RunningNode, Closer]]) -> None:
+async def _end(
+    components: RunComponents, hanging: list[str], closers: list[tuple[RunningNode, Closer]]
+) -> None:
     deadline = asyncio.get_running_loop().time() + STOP_LIMIT_S
     for name in hanging:
-        _log_hanging(world, name, "a task")
+        _log_hanging(components, name, "a task")
     if closers:
         watch = Watch(STOP_LIMIT_S)
         for node, call in _in_order(closers):
-            await _close(world, node, call, watch, deadline)
+            await _close(components, node, call, watch, deadline)
         watch.close()
 
 
 async def _close(
-    world: World, node: RunningNode, call: Closer, watch: Watch, deadline: float
+    components: RunComponents, node: RunningNode, call: Closer, watch: Watch, deadline: float
 ) -> None:
     try:
         closing = _limited(call, watch)
@@ -74,11 +76,11 @@ async def _close(
                 task.result()
             else:
                 task.cancel()
-                _log_hanging(world, str(node), "its close handler")
+                _log_hanging(components, str(node), "its close handler")
     except Interrupted:
-        _log_hanging(world, str(node), "its close handler")
+        _log_hanging(components, str(node), "its close handler")
     except (Exception, SystemExit) as error:  # noqa: BLE001 - the boundary of a node
-        world.reports.error(node, error, None)
+        components.reports.error(node, error, None)
 
 
 def _limited(call: Closer, watch: Watch) -> Awaitable[None] | None:
@@ -90,6 +92,6 @@ def _limited(call: Closer, watch: Watch) -> Awaitable[None] | None:
         watch.end()
 
 
-def _log_hanging(world: World, name: str, what: str) -> None:
+def _log_hanging(components: RunComponents, name: str, what: str) -> None:
     text = f"{name} did not finish {what} within {STOP_LIMIT_S:g} s of stopping and was abandoned"
-    world.reports.log(None, "error", text)
+    components.reports.log(None, "error", text)

@@ -23,7 +23,7 @@ from vgd_kernel.engine.execution.targets import (
     pipelined,
     tapped,
 )
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.lifecycle.python_environment import check_outsider
 from vgd_kernel.engine.lifecycle.shutdown import close_some
 from vgd_kernel.engine.planning.compile import flow_policy
@@ -95,33 +95,37 @@ class Starter:
         watch.may_last = self._always_returns
 
     def attach(
-        self, world: World, scheduler: Scheduler, interception: Interception, registry: Registry
+        self,
+        components: RunComponents,
+        scheduler: Scheduler,
+        interception: Interception,
+        registry: Registry,
     ) -> None:
         """Connect the starter to the parts of the run, which are created after it."""
-        world.commons.left_out = self.left_out
-        world.commons.readiness = world.reports.readiness
-        world.custody.on_stable_ids = self._bind_part_makers
+        components.commons.left_out = self.left_out
+        components.commons.readiness = components.reports.readiness
+        components.custody.on_stable_ids = self._bind_part_makers
         self._interception = interception
-        self._world = world
+        self._components = components
         self._scheduler = scheduler
-        self.hosts = Hosts(world, registry, lambda: self.hooked, self._python_target)
-        self._services: Any = world.services
+        self.hosts = Hosts(components, registry, lambda: self.hooked, self._python_target)
+        self._services: Any = components.services
         self._policy_basis: object = None
         self._policy = TRUSTED
 
     def _take_policy(self) -> None:
         """Publish the current plan's policy to nodes; a patched plan keeps the previous one."""
-        world = self._world
-        if self._policy_basis is not world.plan.environment:
+        components = self._components
+        if self._policy_basis is not components.plan.environment:
             self._policy_basis, platform = (
-                world.plan.environment,
+                components.plan.environment,
                 self._services.get(Policy, TRUSTED),
             )
-            self._policy = flow_policy(world.plan, platform)
+            self._policy = flow_policy(components.plan, platform)
             own = ChainMap[type, Any]({Policy: self._policy}, self._services)
-            world.services = self._services if self._policy is platform else own
+            components.services = self._services if self._policy is platform else own
             if self.installation is not None:
-                world.services = own.new_child({Installation: self.installation})
+                components.services = own.new_child({Installation: self.installation})
 
     def use(self, installation: Installation | None) -> None:
         """Give the nodes that start from now on a Python environment, and release the last one."""
@@ -158,7 +162,7 @@ class Starter:
             else:
                 self.connect(node)
         starting = iter(in_order)
-        self._world.reports.started = False
+        self._components.reports.started = False
         self._watch.begin(starting)
         for node in starting:
             if node.target is None:
@@ -167,7 +171,7 @@ class Starter:
                 except Interrupted as error:
                     self._leave_out(node, (_not_started(node, self._user_error(node, error)),))
             self.bind(node)
-        self._world.reports.started = True
+        self._components.reports.started = True
         self._watch.end()
         self.hosts.changed()
 
@@ -182,7 +186,7 @@ class Starter:
         if is_lazy is None:
             # a missing library must be reported at the start, not by the first message
             is_lazy = known[id(config)] = not config.spec.modules and config.starts_late()
-        return is_lazy and node.id not in self._world.plan.findings
+        return is_lazy and node.id not in self._components.plan.findings
 
     def start_late(self, node: RunningNode) -> None:
         """Start a node whose first message has arrived.
@@ -196,7 +200,7 @@ class Starter:
             self._begin(node)
             bound = self._bound(node)
             self._owners[id(bound)] = node
-            self._former[node] = node.inbox.succeed(bound)
+            self._former[node] = node.inbox.retarget(bound)
 
     def quiet(self) -> None:
         """Forget replaced placeholders, now that the queue is empty."""
@@ -210,7 +214,9 @@ class Starter:
         try:
             node.handler = self._handler(node)
             node.target = self._target(node)
-            self._world.reports.readiness.observe_start(node, has_handler=node.target is not ignore)
+            self._components.reports.readiness.observe_start(
+                node, has_handler=node.target is not ignore
+            )
         except NodeConfigError as error:
             self._leave_out(node, error.problems)
         except BaseException as error:
@@ -219,9 +225,9 @@ class Starter:
             self._leave_out(node, (_not_started(node, error),))
 
     def connect(self, node: RunningNode) -> None:
-        if self._world.custody.is_available:
-            node.refuse = self._world.custody.refuse
-        node.connect(self._world.nodes, self._scheduler)
+        if self._components.custody.is_available:
+            node.refuse = self._components.custody.refuse
+        node.connect(self._components.nodes, self._scheduler)
         self._share(node)
         if self.hooked:
             self._interception.connect(node)
@@ -231,12 +237,12 @@ class Starter:
     def reshare_clones(self, rewired: Iterable[RunningNode]) -> None:
         """Recompute which receivers share clones; queued messages stop being shared."""
         if self._fanning:
-            self._scheduler.part()
+            self._scheduler.clone_shared_messages()
         for node in self._fanning.union(rewired):
             self._share(node)
 
     def _share(self, node: RunningNode) -> None:
-        readers = self._world.readers
+        readers = self._components.readers
         for port, wires in zip(node.ports, node.plan.wires, strict=False):
             if len(wires) > MAX_UNSHARED:
                 self._fanning.add(node)
@@ -248,10 +254,10 @@ class Starter:
         is_hosted = node.id in self.hosts.islands.hosted
         if not is_hosted:
             self._number_parts(node)
-        ctx = NodeContext(self._world, node)
+        ctx = NodeContext(self._components, node)
         if node.type == STATUS_TYPE:
-            instance = self._world.nodes[node.plan.container]
-            return subflow_status(NodeContext(self._world, instance))
+            instance = self._components.nodes[node.plan.container]
+            return subflow_status(NodeContext(self._components, instance))
         if node.type.startswith("subflow:"):
             ctx.on_close(ctx.status)  # as Node-RED's instances do
         if config is not None and self._policy.confined:
@@ -269,21 +275,21 @@ class Starter:
 
     def _number_parts(self, node: RunningNode) -> None:
         if parts := node.plan.config.makes_parts() if node.plan.config is not None else "":
-            custody, is_stream = self._world.custody, parts == "stream"
+            custody, is_stream = self._components.custody, parts == "stream"
             node.part_ids = PartIds(node.id, custody, self.hosts.matches_ids, is_stream=is_stream)
 
     def _target(self, node: RunningNode) -> Target:
         """Return a node's handler, wrapped for completion reports and asynchronous execution."""
         receive = node.handler or ignore
         if node.id in self.hosts.islands.hosted and is_asynchronous(receive):
-            return asynchronous(node, receive, self._world, None, defers_done=True)
+            return asynchronous(node, receive, self._components, None, defers_done=True)
         return self._wrapped(node, receive)
 
     def _python_target(self, node: RunningNode) -> Target:
         """Start the Python implementation of a core node that also runs in Node.js."""
         assert node.plan.config is not None
         self._number_parts(node)
-        receive = node.plan.config.start(NodeContext(self._world, node)) or ignore
+        receive = node.plan.config.start(NodeContext(self._components, node)) or ignore
         target = self._wrapped(node, receive)
         return node.part_ids.receiving(target) if node.part_ids else target
 
@@ -292,25 +298,25 @@ class Starter:
         if receive is ignore:
             return ignore  # as in Node-RED, a node without a handler never completes
         if getattr(config, "takes_turns", False) and self._takes_turns(node):
-            receive = in_turns(node, receive, self._world, self._max_queued)
-        has_listener = node.id in self._world.reports.routing.completes
+            receive = in_turns(node, receive, self._components, self._max_queued)
+        has_listener = node.id in self._components.reports.routing.completes
         done = None
         if has_listener and not getattr(config, "defers_done", False) and node.type != STATUS_TYPE:
-            done = NodeContext(self._world, node).done
+            done = NodeContext(self._components, node).done
         if isinstance(receive, Pipeline):
-            return pipelined(node, receive, self._world, done)
+            return pipelined(node, receive, self._components, done)
         if is_asynchronous(receive):
-            return asynchronous(node, receive, self._world, done)
+            return asynchronous(node, receive, self._components, done)
         return receive if done is None else completing(receive, done)
 
     def _takes_turns(self, node: RunningNode) -> bool:
-        return self._scheduler.one_by_one or node.id not in self._world.order.free
+        return self._scheduler.one_by_one or node.id not in self._components.order.free
 
     def _leave_out(self, node: RunningNode, problems: tuple[Problem, ...]) -> None:
         problems = tuple(replace(problem, label=node.display_name) for problem in problems)
         self.left_out[node.id] = problems
         for problem in problems:
-            self._world.reports.problem(problem)
+            self._components.reports.problem(problem)
 
     def renew(self, node: RunningNode) -> None:
         """Rewrap a running node's handler after its complete nodes have changed."""
@@ -329,15 +335,15 @@ class Starter:
 
     def _bind_part_makers(self) -> None:
         self.hosts.watching_changed()
-        for node in self._world.nodes.values():
+        for node in self._components.nodes.values():
             if node.part_ids is not None and node.target is not None:
                 self.bind(node)
 
     def _bound(self, node: RunningNode) -> Target:
         target = node.target or ignore
         if node.id in self.left_out:
-            target = partial(self._world.custody.refuse, node.id)
-        elif node.part_ids and node.part_ids.is_stream and self._world.custody.has_stable_ids:
+            target = partial(self._components.custody.refuse, node.id)
+        elif node.part_ids and node.part_ids.is_stream and self._components.custody.has_stable_ids:
             target = node.part_ids.receiving(target)
         bound = tapped(node.taps, target) if node.taps else target
         if self.hooked:
@@ -366,9 +372,9 @@ class Starter:
                 for observer in port.observers:
                     observer.sent((msg,))  # the last of a burst
             return
-        new_ids = self._world.new_ids()
+        new_ids = self._components.new_ids()
         self._scheduler.begin(
-            MessageStream(msgs, port, self.fire(node), new_ids, self._scheduler.go_on)
+            MessageStream(msgs, port, self.fire(node), new_ids, self._scheduler.continue_stream)
         )
 
     async def stop(self, nodes: Collection[RunningNode]) -> None:
@@ -382,11 +388,11 @@ class Starter:
                 self._drain(node)
         hearing = [node for node in nodes if _hears(node)]
         self._silence([node for node in nodes if not _hears(node)] if hearing else nodes)
-        self._world.closers += [(node, partial(self._silence, (node,))) for node in hearing]
-        await close_some(self._world, nodes)
-        running = self._world.nodes
+        self._components.closers += [(node, partial(self._silence, (node,))) for node in hearing]
+        await close_some(self._components, nodes)
+        running = self._components.nodes
         for node in nodes:
-            self._world.reports.readiness.forget(node)
+            self._components.reports.readiness.forget(node)
             node.disconnect(running)
             self._fanning.discard(node)
             node.handler = node.target = node.fire = node.part_ids = None
@@ -401,7 +407,7 @@ class Starter:
 
     def _silence(self, nodes: Collection[RunningNode]) -> None:
         """Drop the queued and future messages of nodes."""
-        custody = self._world.custody
+        custody = self._components.custody
         if custody.is_on:
             ids = {node.id for node in nodes}
             queued = self._scheduler.waiting()
@@ -414,14 +420,14 @@ class Starter:
         self._scheduler.discard(targets)
         for node in nodes if custody.is_on else ():
             node.inbox.bind(custody.parking(node.id))
-        self._world.timers.cancel_of({node.fire for node in nodes if node.fire})
+        self._components.timers.cancel_of({node.fire for node in nodes if node.fire})
 
     def fail(self, target: Target, item: Any, error: BaseException) -> None:
         """Route the error of a target that was handling an item."""
         node = self.owner(target)
         assert node is not None  # it was bound
         msg = item if isinstance(item, dict) else None
-        self._world.reports.error(node, self._user_error(node, error), msg)
+        self._components.reports.error(node, self._user_error(node, error), msg)
 
     def _user_error(self, node: RunningNode, error: BaseException) -> BaseException:
         """Convert a watchdog interruption into an error for the flow's author."""

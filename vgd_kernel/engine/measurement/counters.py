@@ -6,7 +6,7 @@ from itertools import chain, islice
 from typing import Any
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 
@@ -44,10 +44,13 @@ class CounterTracker:
     """
 
     def __init__(
-        self, world: World, scheduler: Scheduler, owner: Callable[[Target], RunningNode | None]
+        self,
+        components: RunComponents,
+        scheduler: Scheduler,
+        owner: Callable[[Target], RunningNode | None],
     ) -> None:
         """Listen to the scheduler until `close`."""
-        self._world = world
+        self._components = components
         self._scheduler = scheduler
         self._owner = owner
         self._plan: Any = None
@@ -62,10 +65,10 @@ class CounterTracker:
     def close(self) -> None:
         self._scheduler.forget(self._on_slice)
 
-    def look(self) -> set[str]:
+    def poll(self) -> set[str]:
         """Update `counts`; return the IDs of the nodes whose counters changed."""
-        nodes, counts = self._world.nodes, self.counts
-        whole = self._plan is not self._world.plan
+        nodes, counts = self._components.nodes, self.counts
+        whole = self._plan is not self._components.plan
         if whole:
             self._index_wires()
         whole = whole or self._deliveries >= len(nodes)
@@ -91,12 +94,12 @@ class CounterTracker:
     def _on_slice(self, targets: Iterable[Target], count: int) -> None:
         """Record which nodes ran, unless there were more deliveries than nodes."""
         self._deliveries += count
-        if self._deliveries < len(self._world.nodes):
+        if self._deliveries < len(self._components.nodes):
             owners = map(self._owner, targets)
             self._handled.update((node.id, None) for node in owners if node is not None)
 
     def _index_wires(self) -> None:
-        self._plan, nodes = self._world.plan, self._world.nodes
+        self._plan, nodes = self._components.plan, self._components.nodes
         self._sources = {id: [] for id in nodes}
         for node in nodes.values():
             for port, wires in enumerate(node.plan.wires):
@@ -106,9 +109,9 @@ class CounterTracker:
             del self.counts[id]
 
     def _next_of_round(self) -> list[str]:
-        size = -(-len(self._world.nodes) // POLLS_PER_ROUND)
+        size = -(-len(self._components.nodes) // POLLS_PER_ROUND)
         if not self._round:
-            self._round = list(self._world.nodes)
+            self._round = list(self._components.nodes)
         part = list(islice(reversed(self._round), size))
         del self._round[-size:]
         return part

@@ -81,7 +81,7 @@ class LiveFrames:
 
     def next_frame(self, *, whole: bool = False) -> dict[str, Any] | None:
         """Return the changes since the last call, or None; ``whole`` includes every node."""
-        changed = self._tally.look()
+        changed = self._tally.poll()
         counters, statuses = self._tally.counts, self._run.statuses()
         changed.update(counters if whole else (id for id in self._status_changed if id in counters))
         self._status_changed.clear()

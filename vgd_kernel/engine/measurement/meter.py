@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.delivery.running_node import LISTENERS, RunningNode
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.scheduling.sampling import Histogram, Samples
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
@@ -25,22 +25,25 @@ _ZERO: _Mark = (0, 0, 0, Histogram(), {})
 
 class Meter:
     def __init__(
-        self, world: World, scheduler: Scheduler, count: Callable[[], Mapping[str, NodeCounters]]
+        self,
+        components: RunComponents,
+        scheduler: Scheduler,
+        count: Callable[[], Mapping[str, NodeCounters]],
     ) -> None:
         """Count from the start of the run; ``count`` returns the counters of its nodes."""
         self.before_mark: Callable[[], None] = lambda: None
-        self._world = world
+        self._components = components
         self._scheduler = scheduler
         self._count = count
         self._marks: dict[RunningNode, _Mark] = {}
-        self._started_s = self._marked_s = world.clock.now()
+        self._started_s = self._marked_s = components.clock.now()
         self._marked_busy_s = 0.0
         self._marked_dropped = 0
 
     def mark(self) -> None:
         """Record the current counts as the baseline of a newly deployed document."""
         self.before_mark()
-        nodes = self._world.nodes
+        nodes = self._components.nodes
         self._marks = {}
         for id, counters in self._count().items():
             samples = nodes[id].samples
@@ -48,17 +51,17 @@ class Meter:
                 samples = samples or _NO_SAMPLES
                 counts = counters.received, sum(counters.sent), counters.errors
                 self._marks[nodes[id]] = (*counts, samples.times.copy(), dict(samples.totals))
-        self._marked_s, self._marked_busy_s = self._world.clock.now(), self._scheduler.busy_s
+        self._marked_s, self._marked_busy_s = self._components.clock.now(), self._scheduler.busy_s
         self._marked_dropped = self._dropped()
 
     def _dropped(self) -> int:
-        loads = self._world.limits.loads().values()
-        return sum(load.dropped for load in loads) + self._world.custody.lost
+        loads = self._components.limits.loads().values()
+        return sum(load.dropped for load in loads) + self._components.custody.lost
 
     def add(self, id: str, amounts: Mapping[str, float]) -> None:
         """Add to the totals of a node, if it still runs."""
-        if id in self._world.nodes:
-            self._world.reports.count(self._world.nodes[id], amounts)
+        if id in self._components.nodes:
+            self._components.reports.count(self._components.nodes[id], amounts)
 
     def read(
         self, bounds_s: Sequence[float], *, since_deploy: bool = False, fed: Collection[str] = ()
@@ -77,7 +80,7 @@ class Meter:
             ``sum_s`` and ``buckets`` (cumulative, one more than bounds; empty for a node that was
             never timed).
         """
-        nodes, marks = self._world.nodes, self._marks if since_deploy else {}
+        nodes, marks = self._components.nodes, self._marks if since_deploy else {}
         queued = self._queued()
         rows = {
             id: _row(nodes[id], counters, marks.get(nodes[id], _ZERO), bounds_s)
@@ -94,7 +97,7 @@ class Meter:
         waiting, limit = self._fullest(queued)
         since_s = self._marked_s if since_deploy else self._started_s
         return {
-            "counted_s": self._world.clock.now() - since_s,
+            "counted_s": self._components.clock.now() - since_s,
             "busy_s": self._scheduler.busy_s - (self._marked_busy_s if since_deploy else 0.0),
             "inputs": sum(max(row["received"], row["sent"]) for row in entrances),
             "dropped": max(0, self._dropped() - (self._marked_dropped if since_deploy else 0)),
@@ -104,18 +107,18 @@ class Meter:
         }
 
     def _is_inner(self, node: RunningNode) -> bool:
-        return node.plan.container in self._world.nodes  # it is in a subflow instance
+        return node.plan.container in self._components.nodes  # it is in a subflow instance
 
     def _queued(self) -> Counter[RunningNode]:
         queued: Counter[RunningNode] = Counter()
         for target, count in self._scheduler.waiting_by_target().items():
-            if (node := self._world.limits.owner(target)) is not None:
+            if (node := self._components.limits.owner(target)) is not None:
                 queued[node] += count
         return queued
 
     def _fullest(self, queued: Counter[RunningNode]) -> tuple[int, int]:
         """Return the backlog and the limit of the tab that is closest to its limit."""
-        limits = self._world.limits
+        limits = self._components.limits
         waiting: Counter[Load] = Counter({load: load.in_flight for load in limits.loads().values()})
         for node, count in queued.items():
             waiting[limits.of(node.plan.container)] += count

@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import World
+from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.sampling import Samples
@@ -75,17 +75,19 @@ class _Usage:
         self.sizes: list[int] = []
 
 
-def account(world: World, queued: Iterable[tuple[Target, Any]]) -> dict[str, FlowAccount]:
+def account(
+    components: RunComponents, queued: Iterable[tuple[Target, Any]]
+) -> dict[str, FlowAccount]:
     """Return the resource usage of each tab, given the entries in the run's queue."""
-    limits = world.limits
+    limits = components.limits
     sums: dict[Load, _Usage] = {load: _Usage() for load in limits.loads().values()}
-    for node in world.nodes.values():
+    for node in components.nodes.values():
         usage = sums.setdefault(limits.of(node.plan.container), _Usage())
         usage.nodes += 1
         usage.errors += node.errors
         usage.cpu_s += node.samples.cpu_s if node.samples else 0.0
-        usage.context_bytes += _bytes(world.contexts.states.get(node.id))
-    for scope, size in _contexts(world):
+        usage.context_bytes += _bytes(components.contexts.states.get(node.id))
+    for scope, size in _contexts(components):
         scope_usage = sums.get(limits.of(scope.rpartition(":")[2]))
         if scope_usage is not None:
             scope_usage.context_bytes += size
@@ -103,8 +105,8 @@ def _add_queued(usage: _Usage, item: Any) -> None:
         usage.sizes.append(estimated_bytes(item))
 
 
-def _contexts(world: World) -> Iterable[tuple[str, int]]:
-    for store in world.contexts.stores.values():
+def _contexts(components: RunComponents) -> Iterable[tuple[str, int]]:
+    for store in components.contexts.stores.values():
         for scope, values in store.last_known.items():
             if scope != "global":
                 yield scope, _bytes(values)

@@ -114,7 +114,7 @@ class Inbox:
                 queue[index] = target
         self.cell.cell_contents = target
 
-    def succeed(self, target: Target) -> Target:
+    def retarget(self, target: Target) -> Target:
         """Set the target for future items only; return the target of those already queued."""
         old = self.target
         self.cell.cell_contents = target

@@ -253,7 +253,7 @@ class Scheduler:
         """Queue the first messages of a stream."""
         self.queue(stream.pairs(self._bounds.chunk))
 
-    def go_on(self, stream: MessageStream) -> None:
+    def continue_stream(self, stream: MessageStream) -> None:
         """Insert a stream's next batch right after the entry that is being handled."""
         position = self._next()
         self._queue[position:position] = stream.pairs(self._bounds.chunk)
@@ -283,7 +283,7 @@ class Scheduler:
             pairs = zip(queue[::2], queue[1::2], strict=True)
             queue[:] = [entry for pair in pairs if id(pair[0]) not in gone for entry in pair]
 
-    def part(self) -> None:
+    def clone_shared_messages(self) -> None:
         """Clone queued messages that several nodes share, so that each gets its own."""
         self.unroll()
         seen: set[int] = set()
@@ -300,7 +300,7 @@ class Scheduler:
     def forget(self, listener: Listener) -> None:
         self._listeners = tuple(each for each in self._listeners if each != listener)
 
-    def look(self) -> None:
+    def check_limits(self) -> None:
         """Check the queue limits now, unless a slice is running, which checks them at its end."""
         if self._extend.cell_contents is self._waking:
             self._bounds.check(self._queue, self._handled)

@@ -116,7 +116,7 @@ class Watch:
     def close(self) -> None:
         _watchdog.remove(self)
 
-    def look(self, now_s: float) -> None:
+    def poll(self, now_s: float) -> None:
         """Interrupt the handler that runs for longer than the limit (called by the watchdog)."""
         entries, seen = self.entries, self._seen
         gap_s, self._looked_s = now_s - self._looked_s, now_s
@@ -184,10 +184,10 @@ class _Watchdog:
             self._changed.set()
 
     def _run(self) -> None:
-        while (pause_s := self._look()) is not None:
+        while (pause_s := self._poll()) is not None:
             self._changed.wait(pause_s)
 
-    def _look(self) -> float | None:
+    def _poll(self) -> float | None:
         """Check all watches; return the seconds until the next check, or None if there are none."""
         with self._lock:
             watches = list(self._watches)
@@ -200,7 +200,7 @@ class _Watchdog:
             self._changed.clear()
         now_s = time.monotonic()
         for watch in watches:
-            watch.look(now_s)
+            watch.poll(now_s)
         was_woken, self._was_woken = self._was_woken, False
         self.is_resting = not was_woken  # set first, so that a later slice sees it
         if self.is_resting and not any(watch.running for watch in watches):

@@ -36,7 +36,7 @@ class _Recalled:
 
 
 class Loans:
-    """The context values lent to one Node.js process; implements `Borrower`."""
+    """The context values lent to one Node.js process; implements `RemoteValueHolder`."""
 
     def __init__(
         self, contexts: Contexts, recall: Callable[..., None], remove: Callable[[str, str], None]

@@ -33,7 +33,7 @@ _parsed = lru_cache(maxsize=4096)(paths.parse)
 """Cached, because user code passes the same path strings repeatedly."""
 
 
-class Borrower(Protocol):
+class RemoteValueHolder(Protocol):
     """Holds values of a store in another process; see `vgd_kernel.engine.state.context_loans`."""
 
     def fetch(self, store: NamedStore, scope: ScopeId, key: Any, *, to_change: bool) -> None:
@@ -74,7 +74,7 @@ class NamedStore:
     def __init__(self, name: str, backend: ContextBackend | None = None) -> None:
         self.name = name
         self.backend = backend
-        self.borrower: Borrower | None = None
+        self.borrower: RemoteValueHolder | None = None
         self._values: dict[ScopeId, dict[Any, Any]] = {} if backend is None else backend.values
         self.mirrors: dict[ScopeId, Mirror] = {}
         self.originals: dict[tuple[ScopeId, Any], tuple[Any, Any]] = {}
