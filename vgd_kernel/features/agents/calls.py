@@ -123,7 +123,7 @@ class Reply:
     parts: Sequence[Any] = ()
 
 
-class Site(Protocol):
+class ConnectionContext(Protocol):
     """The services and credentials that the router provides to a connection."""
 
     @property
@@ -160,7 +160,7 @@ class Connection(Protocol):
         """Release all resources within a second."""
 
 
-Connect = Callable[[Target, Site], Connection]
+Connect = Callable[[Target, ConnectionContext], Connection]
 """Makes a connection that is not open yet."""
 
 

@@ -31,7 +31,7 @@ class OfferSettings:
     Attributes:
         name: The display name, from which `address_of` derives the address.
         description: For the agent card and MCP clients.
-        nodes: IDs of the nodes that share a `Toolbox` or a `Material`.
+        nodes: IDs of the nodes that share a `Toolbox` or a `ResourceOrPrompt`.
         protocols: A subset of `PROTOCOLS`.
         key: Callers send it, or a token signed with it; may be empty.
         is_public: Allow remote callers even without a key.
@@ -56,7 +56,7 @@ class OfferSettings:
 
 
 @runtime_checkable
-class Entrance(Protocol):
+class FlowTool(Protocol):
     """A toolbox with one tool that is part of the flow, and is called by sending a message."""
 
     @property
@@ -68,7 +68,7 @@ class Entrance(Protocol):
 
 
 @dataclass(frozen=True, slots=True)
-class Material:
+class ResourceOrPrompt:
     """An MCP resource or prompt that a node shares.
 
     Attributes:
@@ -88,7 +88,7 @@ class Material:
     media_type: str = ""
 
     def send(self, arguments: dict[str, Any], properties: Mapping[str, Any]) -> None:
-        """Send a request for the content into the flow; see `Entrance`."""
+        """Send a request for the content into the flow; see `FlowTool`."""
         self.output({**properties, "payload": dict(arguments), "topic": self.name})
 
 

@@ -57,7 +57,7 @@ class Caller(Protocol):
     async def keep(self, msg: Message, error: CallFailedError) -> None:
         """Store a message as a dead letter, and put its ID in ``error.cause["letter"]``."""
 
-    def lasting(self, msg: Message) -> Message:
+    def serializable_copy(self, msg: Message) -> Message:
         """Return a copy of a message's serializable properties, with its trace context."""
 
     def show(self, text: str, *, is_problem: bool = False) -> None:
@@ -73,7 +73,9 @@ class Router(Protocol):
             AddressError: No such protocol is installed.
         """
 
-    def visit(self, target: Target, service: FindService) -> AbstractAsyncContextManager[Link]:
+    def temporary_link(
+        self, target: Target, service: FindService
+    ) -> AbstractAsyncContextManager[Link]:
         """Return a link for a form, outside any run: one attempt, and no user prompts."""
 
     def caller(

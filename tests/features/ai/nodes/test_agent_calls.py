@@ -10,7 +10,7 @@ from model_server import Call, Say
 from patience import PATIENCE_S
 
 from vgd_kernel.features.ai.models import failures
-from vgd_kernel.features.ai.nodes.agent import CirclingError, check_progress
+from vgd_kernel.features.ai.nodes.agent import AgentLoopError, check_progress
 from vgd_kernel.model.errors import NodeConfigError
 
 ADA = {"caller": "ada", "session": "ada-1", "filter": {"owner": "ada"}, "tenant": "north"}
@@ -134,7 +134,7 @@ def test_only_repetition_without_anything_new_is_a_loop(names, is_loop):
     for end in range(1, len(records) + (not is_loop)):
         check_progress(records[:end])
     if is_loop:
-        with pytest.raises(CirclingError):
+        with pytest.raises(AgentLoopError):
             check_progress(records)
 
 

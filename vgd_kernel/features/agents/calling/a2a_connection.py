@@ -36,7 +36,14 @@ from vgd_kernel.features.agents.calling.sdk_http import (
     open_client,
     wire_failure,
 )
-from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.features.agents.calls import (
+    Call,
+    CallFailedError,
+    ConnectionContext,
+    Reply,
+    Target,
+    too_large,
+)
 from vgd_kernel.model.llm.tools import NO_RESULT, shortened
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
@@ -54,7 +61,7 @@ _NO_ANSWER = "the agent sent no answer. It may have done the work, so check befo
 class A2aConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
-    def __init__(self, target: Target, site: Site) -> None:
+    def __init__(self, target: Target, site: ConnectionContext) -> None:
         self._target = target
         self._site = site
         self._opening = asyncio.Lock()

@@ -4,7 +4,7 @@ Options of a call: ``method`` (POST) and ``headers``.
 """
 
 from vgd_kernel.features.agents.calling.payloads import decode, encode
-from vgd_kernel.features.agents.calls import Call, Reply, Site, Target, too_large
+from vgd_kernel.features.agents.calls import Call, ConnectionContext, Reply, Target, too_large
 from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
 from vgd_kernel.model.net.http import HttpCall, HttpSession, http_session
@@ -17,7 +17,7 @@ _IDEMPOTENT = (*_WITHOUT_BODY, "PUT")
 class HttpConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
-    def __init__(self, target: Target, site: Site) -> None:
+    def __init__(self, target: Target, site: ConnectionContext) -> None:
         self._target = target
         self._site = site
         self._session: HttpSession = http_session(site.service)

@@ -29,7 +29,14 @@ from vgd_kernel.features.agents.calling.mcp_session import (
 )
 from vgd_kernel.features.agents.calling.payloads import as_json
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, causes, exchange, wire_failure
-from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.features.agents.calls import (
+    Call,
+    CallFailedError,
+    ConnectionContext,
+    Reply,
+    Target,
+    too_large,
+)
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.llm.schemas import Validator
 from vgd_kernel.model.llm.tools import NOTE, File, shortened
@@ -134,7 +141,7 @@ def _some(names: Iterable[str], most: int = 20) -> str:
 class McpConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
-    def __init__(self, target: Target, site: Site) -> None:
+    def __init__(self, target: Target, site: ConnectionContext) -> None:
         self._target = target
         self._link = cast("RouterLink", site)
         self._session: McpSession | None = None

@@ -184,7 +184,7 @@ class McpSession:
                 name="VisualGridDev", version=version("visualgriddev")
             ),
             message_handler=self._on_message,
-            elicitation_callback=self._elicit if link.inquiries else None,
+            elicitation_callback=self._elicit if link.user_prompts else None,
             validate_tool_results=False,  # `ToolList` does, with errors that say whose fault it is
             cache=None,
         )
@@ -204,8 +204,8 @@ class McpSession:
 
     async def _elicit(self, context: Any, params: Any) -> types.ElicitResult:
         """Forward the server's elicitation request to the user."""
-        assert self._link.inquiries is not None, "else the capability is not declared"
-        ask, text = self._link.inquiries.ask, f"The MCP server asks: {params.message:.2000}"
+        assert self._link.user_prompts is not None, "else the capability is not declared"
+        ask, text = self._link.user_prompts.ask, f"The MCP server asks: {params.message:.2000}"
         try:
             async with asyncio.timeout(self._link.target.policy.timeout_s):
                 if isinstance(params, types.ElicitRequestURLParams):
@@ -354,7 +354,7 @@ def sign_in_auth(link: RouterLink) -> UserAuth:
     app = OAuthApp(
         "VisualGridDev",
         store=FileOAuthStore(link.token_folder, encryption_key=None),  # only its owner can read it
-        authorization_handler=handle if link.inquiries else None,
+        authorization_handler=handle if link.user_prompts else None,
         client_metadata_url=document,
         server_settings={url: settings},
     )
@@ -362,9 +362,9 @@ def sign_in_auth(link: RouterLink) -> UserAuth:
 
 
 async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None) -> None:
-    ctx, inquiries = link.ctx, link.inquiries
+    ctx, user_prompts = link.ctx, link.user_prompts
     assert ctx is not None, "only nodes that run ask people"
-    assert inquiries is not None
+    assert user_prompts is not None
     state = ""
     returned: asyncio.Future[str] = asyncio.get_running_loop().create_future()
 
@@ -392,7 +392,7 @@ async def _sign_in(link: RouterLink, auth: UserAuth, challenge: Challenge | None
             "does not load, paste its URL as your answer."
         )
         ctx.log(f"{text} {request.url}", level="warn")
-        pasted = asyncio.ensure_future(inquiries.ask(text, details=request.url))
+        pasted = asyncio.ensure_future(user_prompts.ask(text, details=request.url))
         done, _ = await asyncio.wait(
             (returned, pasted), timeout=SIGN_IN_TIMEOUT_S, return_when=asyncio.FIRST_COMPLETED
         )

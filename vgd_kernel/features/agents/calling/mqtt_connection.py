@@ -14,7 +14,14 @@ from typing import Any
 from urllib.parse import parse_qsl, unquote, urlsplit
 
 from vgd_kernel.features.agents.calling.payloads import decode, encode
-from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Site, Target, too_large
+from vgd_kernel.features.agents.calls import (
+    Call,
+    CallFailedError,
+    ConnectionContext,
+    Reply,
+    Target,
+    too_large,
+)
 from vgd_kernel.model.net.mqtt import (
     MqttClient,
     MqttConnector,
@@ -80,7 +87,7 @@ class _Session:
 class MqttConnection:
     """Implements `vgd_kernel.features.agents.calls.Connection`."""
 
-    def __init__(self, target: Target, site: Site) -> None:
+    def __init__(self, target: Target, site: ConnectionContext) -> None:
         self._target = target
         self._site = site
         self._session: _Session | None = None

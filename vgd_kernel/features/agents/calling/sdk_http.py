@@ -18,7 +18,7 @@ from dataclasses import dataclass
 
 import httpx2
 
-from vgd_kernel.features.agents.calls import CallFailedError, Site, Target, too_large
+from vgd_kernel.features.agents.calls import CallFailedError, ConnectionContext, Target, too_large
 from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.model.security.confinement import SandboxError
@@ -88,7 +88,7 @@ class _LimitedStream(httpx2.AsyncByteStream):
 
 
 class SiteAuth(httpx2.Auth):
-    def __init__(self, site: Site) -> None:
+    def __init__(self, site: ConnectionContext) -> None:
         self._site = site
 
     async def async_auth_flow(

@@ -61,7 +61,7 @@ async def list_for_form(server: str, what: str, service: FindService) -> list[di
     config = service(ConfigNodes).get(server)
     if config is None:
         raise FlowError("No server is selected. Select or add an mcp server first.")
-    async with router_of(service).visit(config.target(None), service) as link:
+    async with router_of(service).temporary_link(config.target(None), service) as link:
         return list((await link.call(call_of(link, f"list:{what}"))).payload)
 
 

@@ -247,7 +247,7 @@ class OpenTasks:
 
     def _remember(self, task: _Task) -> None:
         ctx, key = self._ctx, _KEY + task.token
-        msg = self._caller.lasting(task.msg)
+        msg = self._caller.serializable_copy(task.msg)
         ctx.state[key] = {"id": task.id, "token": task.token, "time": task.time, "msg": msg}
 
         async def write() -> None:

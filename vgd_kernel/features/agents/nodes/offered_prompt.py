@@ -5,7 +5,7 @@ from typing import Self
 from pydantic import Field
 
 from vgd_kernel.features.agents.nodes._calling import COLOR
-from vgd_kernel.features.agents.offers import Material
+from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model import Context, Node, NodeSpec, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
@@ -47,4 +47,4 @@ class OfferedPrompt(Node):
         """Share the prompt with the offers that name this node."""
         name, schema = tool_name(ctx.name) or tool_name(ctx.id), object_schema(self.parameters)
         about = self.description.strip()
-        ctx.share(Material("prompt", name, about, schema, self.timeout_s, ctx.send))
+        ctx.share(ResourceOrPrompt("prompt", name, about, schema, self.timeout_s, ctx.send))

@@ -6,7 +6,7 @@ from typing import Self
 from pydantic import Field
 
 from vgd_kernel.features.agents.nodes._calling import COLOR
-from vgd_kernel.features.agents.offers import Material
+from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model import Context, Node, NodeSpec, text_field
 from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
@@ -51,4 +51,6 @@ class OfferedResource(Node):
         """Share the resource with the offers that name this node."""
         uri, about = self.uri.strip(), self.description.strip()
         name, media_type = ctx.name or uri, self.media_type.strip()
-        ctx.share(Material("resource", name, about, {}, self.timeout_s, ctx.send, uri, media_type))
+        ctx.share(
+            ResourceOrPrompt("resource", name, about, {}, self.timeout_s, ctx.send, uri, media_type)
+        )

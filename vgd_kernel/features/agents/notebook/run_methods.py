@@ -8,7 +8,7 @@ from typing import Any
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.base_run import BaseRun
 
-Letter = str | Mapping[str, Any]
+DeadLetterRef = str | Mapping[str, Any]
 """A row of ``dead_letters()``, or its id."""
 
 
@@ -32,7 +32,7 @@ class DeadLetters(BaseRun):
         """
         return list(self._inquire("calls.letters", most=limit))
 
-    def send_again(self, letters: Letter | Iterable[Letter] | None = None) -> int:
+    def send_again(self, letters: DeadLetterRef | Iterable[DeadLetterRef] | None = None) -> int:
         """Resend the given dead letters, or all of them, and return the number sent.
 
         This does not wait for the calls to finish. A message that fails again becomes a new dead
@@ -43,7 +43,7 @@ class DeadLetters(BaseRun):
         """
         return self._decide("calls.again", letters)
 
-    def drop_letters(self, letters: Letter | Iterable[Letter] | None = None) -> int:
+    def drop_letters(self, letters: DeadLetterRef | Iterable[DeadLetterRef] | None = None) -> int:
         """Delete the given dead letters, or all of them, and return the number deleted.
 
         Raises:
@@ -51,7 +51,9 @@ class DeadLetters(BaseRun):
         """
         return self._decide("calls.drop", letters)
 
-    def _decide(self, question: str, letters: Letter | Iterable[Letter] | None) -> int:
+    def _decide(
+        self, question: str, letters: DeadLetterRef | Iterable[DeadLetterRef] | None
+    ) -> int:
         named = [letters] if isinstance(letters, (str, Mapping)) else letters
         ids = None
         if named is not None:

@@ -45,7 +45,7 @@ ANSWER = "answer"
 
 
 @dataclass(frozen=True, slots=True)
-class Need:
+class RequestedInput:
     """One input requested from the caller: a row of *ask the caller*, or a plain question."""
 
     kind: str
@@ -70,14 +70,14 @@ def is_for_caller(question: Question) -> bool:
     return isinstance(question.details, dict) and question.details.keys() == {REQUESTS}
 
 
-def needs_of(question: Question) -> dict[str, Need]:
+def needs_of(question: Question) -> dict[str, RequestedInput]:
     """Return what a question asks for, by name."""
     if is_for_caller(question):
-        return {name: Need(**row) for name, row in question.details[REQUESTS].items()}
+        return {name: RequestedInput(**row) for name, row in question.details[REQUESTS].items()}
     details = question.details
     shown = details if isinstance(details, str) else json.dumps(details, ensure_ascii=False)
     text = question.text if details in (None, {}, "") else f"{question.text}\n\n{shown:.4000}"
-    return {ANSWER: Need("person", text)}
+    return {ANSWER: RequestedInput("person", text)}
 
 
 def answer_from(question: Question, value: Any) -> Any:

@@ -344,7 +344,7 @@ class Calls:
         call = IncomingCall(
             id, caller, protocol, entry.kind, entry.name, arguments, properties, 1, now_s
         )
-        call.timeout_s = entry.entrance.timeout_s if entry.entrance else HOUR_S
+        call.timeout_s = entry.flow_tool.timeout_s if entry.flow_tool else HOUR_S
         self._add(call)
         self._working.add(id)
         return call
@@ -362,7 +362,7 @@ class Calls:
             details = {"tool": call.name, "args": call.arguments, "caller": call.caller}
             msg, text = {"_msgid": call.id}, f"Run {call.name}?"
             self._ctx.spawn(self._people.ask(msg, text, choices=("yes", "no"), details=details))
-        elif entry.entrance is None:
+        elif entry.flow_tool is None:
             assert isinstance(entry.source, Tool), "resources and prompts are entrances"
             self._ctx.spawn(self._call_other(call, entry.source))
         else:
@@ -370,7 +370,7 @@ class Calls:
             properties = clone_value(call.properties) | self._conversations.before(call)
             accounts[call.id] = call.account
             try:
-                entry.entrance.send(call.arguments, properties | back)
+                entry.flow_tool.send(call.arguments, properties | back)
             except CallError as error:
                 self._end(call, CallFailedError(str(error), "ENOTOOL"))
             except (VgdError, RecursionError) as error:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import Any
 
-from vgd_kernel.features.agents.offers import Entrance, Material
+from vgd_kernel.features.agents.offers import FlowTool, ResourceOrPrompt
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.llm.schemas import Validator
@@ -27,12 +27,12 @@ class Entry:
     Attributes:
         node: The ID of the node that shares it.
         source: That node's definition of it.
-        entrance: Sends a call into the flow; None for the tool of another server or agent.
+        flow_tool: Sends a call into the flow; None for the tool of another server or agent.
     """
 
     node: str
-    source: Tool | Material
-    entrance: Entrance | None
+    source: Tool | ResourceOrPrompt
+    flow_tool: FlowTool | None
 
     @property
     def kind(self) -> str:
@@ -129,15 +129,15 @@ class Catalogue:
     async def _of(self, node: str) -> list[Entry]:
         shared = self._ctx.shared(node)
         known = [entry for entry in self._entries.values() if entry.node == node]
-        if known and shared is not None and id(known[0].entrance) == id(shared):
-            sources = [shared] if isinstance(shared, Material) else await shared.tools()
+        if known and shared is not None and id(known[0].flow_tool) == id(shared):
+            sources = [shared] if isinstance(shared, ResourceOrPrompt) else await shared.tools()
             if sources[0] is known[0].source:
                 return known  # spares the slow checks of protocols below
-        if isinstance(shared, Material):
+        if isinstance(shared, ResourceOrPrompt):
             return [Entry(node, shared, shared)]
         if not isinstance(shared, Toolbox):
             raise FlowError(
                 "it is not running here. Make sure that it is an enabled tool, resource or prompt."
             )
-        entrance = shared if isinstance(shared, Entrance) else None
-        return [Entry(node, tool, entrance) for tool in await shared.tools()]
+        flow_tool = shared if isinstance(shared, FlowTool) else None
+        return [Entry(node, tool, flow_tool) for tool in await shared.tools()]

@@ -20,7 +20,7 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offering.answers import (
     ANSWER,
     Answer,
-    Need,
+    RequestedInput,
     is_for_caller,
     needs_of,
 )
@@ -153,7 +153,7 @@ class Round:
             self._progress = max(self._progress, 0) + 0.001
             await session.report_progress(self._progress, None, payload)
 
-    def _possible(self, question: Question) -> dict[str, Need]:
+    def _possible(self, question: Question) -> dict[str, RequestedInput]:
         """Return the requested inputs that the client supports; raise if a required one is not."""
         needs, capabilities = needs_of(question), self._request.session.client_capabilities
         possible = {
@@ -172,7 +172,7 @@ class Round:
             )
         return possible
 
-    async def _ask(self, question: Question, need: Need) -> Any:
+    async def _ask(self, question: Question, need: RequestedInput) -> Any:
         related = ServerMessageMetadata(related_request_id=self._request.request_id)
         request, session = _request_of(question, need), self._request.session
         return await session.send_request(request, _RESULTS[need.kind], 3600, related)
@@ -182,7 +182,7 @@ def _state_of(call: IncomingCall) -> str:
     return f"{call.question.id if call.question else ''}.{call.id}"
 
 
-def _request_of(question: Question, need: Need) -> Any:
+def _request_of(question: Question, need: RequestedInput) -> Any:
     if need.kind == "roots":
         return types.ListRootsRequest()
     if need.kind == "model":
@@ -197,7 +197,7 @@ def _request_of(question: Question, need: Need) -> Any:
     )
 
 
-def _value_of(need: Need, response: Any) -> Any:
+def _value_of(need: RequestedInput, response: Any) -> Any:
     try:
         result = _RESULTS[need.kind].model_validate(response)
         if isinstance(result, types.ListRootsResult):

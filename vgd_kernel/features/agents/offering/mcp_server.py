@@ -27,7 +27,7 @@ from vgd_kernel.features.agents.offering.answers import Answer, value_from
 from vgd_kernel.features.agents.offering.calls import Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
 from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
-from vgd_kernel.features.agents.offers import Material
+from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import NOTE, SOURCES, ArgumentError
 from vgd_kernel.model.net.http import AsgiApp
@@ -199,7 +199,8 @@ class Handlers:
             {"uriTemplate" if templates else "uri": source.uri, "name": entry.name}
             | {"description": entry.description, "mimeType": source.media_type or None}
             for entry in await self._entries(request, "resource")
-            if isinstance(source := entry.source, Material) and ("{" in source.uri) == templates
+            if isinstance(source := entry.source, ResourceOrPrompt)
+            and ("{" in source.uri) == templates
         ]
 
     async def _list_resources(self, request: Request, params: Any) -> types.ListResourcesResult:
@@ -213,7 +214,9 @@ class Handlers:
     async def _resource(self, uri: str) -> tuple[Entry, dict[str, Any], str]:
         """Return the resource of a URI, the values of its variables and its media type."""
         entries = await self._catalogue.entries("resource")
-        sources = [(each, each.source) for each in entries if isinstance(each.source, Material)]
+        sources = [
+            (each, each.source) for each in entries if isinstance(each.source, ResourceOrPrompt)
+        ]
         for entry, source in sorted(sources, key=lambda pair: "{" in pair[1].uri):
             if (values := UriTemplate.parse(source.uri).match(uri)) is not None:
                 return entry, values, source.media_type

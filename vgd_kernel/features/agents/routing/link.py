@@ -153,11 +153,11 @@ def _sendable(secret: str) -> str:
 
 
 class RouterLink:
-    """Implements `vgd_kernel.features.agents.router.Link`, and `Site` for its connection.
+    """Implements `vgd_kernel.features.agents.router.Link` and `ConnectionContext`.
 
     Attributes:
         ctx: The context of the owning node; None for a form.
-        inquiries: Asks the user questions during a call; None if that is not possible.
+        user_prompts: Asks the user questions during a call; None if that is not possible.
     """
 
     def __init__(
@@ -176,7 +176,7 @@ class RouterLink:
         self.target = target
         self.service = service
         self.ctx = ctx
-        self.inquiries = Inquiries(ctx) if ctx and target.options.get("asks_people") else None
+        self.user_prompts = UserPrompts(ctx) if ctx and target.options.get("asks_people") else None
         self.token_folder = token_folder
         self._protocol = find_protocol(target.address.protocol)
         self._breaker = breaker or Breaker(target.policy)
@@ -317,7 +317,7 @@ def _ms(seconds: float) -> float:
     return round(seconds * 1000, 2)
 
 
-class Inquiries:
+class UserPrompts:
     """Questions to the user that block a call: a sign-in, or a server's elicitation.
 
     They last only as long as the call, so any left from before a restart are withdrawn.

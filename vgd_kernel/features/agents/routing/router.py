@@ -183,7 +183,7 @@ class CallRouter:
     def _forget(self, ctx: Context) -> None:
         del self._circuits[id(ctx)]
 
-    def visit(
+    def temporary_link(
         self, target: Target, service: FindService
     ) -> AbstractAsyncContextManager[RouterLink]:
         once = replace(target, policy=replace(target.policy, attempts=1))
@@ -231,7 +231,7 @@ class NodeCaller:
         if self._letters is not None:
             await self._letters.keep(msg, error)
 
-    def lasting(self, msg: Message) -> Message:
+    def serializable_copy(self, msg: Message) -> Message:
         return plain_message(msg)[0]
 
     def show(self, text: str, *, is_problem: bool = False) -> None:

@@ -27,7 +27,7 @@ from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
 
-Letter = dict[str, Any]
+Envelope = dict[str, Any]
 Action = Callable[[Any], Awaitable[Any]]
 
 _GATHERING = frozenset({"batch", "join", "sort"})
@@ -38,7 +38,7 @@ def _last(before: Message, after: Message) -> Message:
     return after
 
 
-def _update_inbox(inbox: list[Letter], change: dict[str, Any]) -> list[Letter]:
+def _update_inbox(inbox: list[Envelope], change: dict[str, Any]) -> list[Envelope]:
     """The inbox reducer: remove the letters that a step consumed, and add those that it sent."""
     if "step" not in change:
         return list(change["sent"])
@@ -51,7 +51,7 @@ class FlowState(TypedDict, total=False):
     """The state of a drawn graph; see the module."""
 
     msg: Annotated[dict[str, Any], _last]
-    inbox: Annotated[list[Letter], _update_inbox]
+    inbox: Annotated[list[Envelope], _update_inbox]
 
 
 class FlowMessage(TypedDict, total=False):
@@ -183,13 +183,13 @@ class DrawnGraph:
         return await self._steps.answer(question, answer)
 
     def _command(
-        self, id: str, update: dict[str, Any], letters: list[Letter], more: Sequence[str] = ()
+        self, id: str, update: dict[str, Any], letters: list[Envelope], more: Sequence[str] = ()
     ) -> Command[Any]:
         is_routed = len(self._shape.edges[id]) > 1
         targets = [] if is_routed else [self._names[letter["to"]] for letter in letters]
         return Command(update=update, goto=list(dict.fromkeys([*targets, *more])))
 
-    def _letters(self, id: str, sent: list[tuple[int, Message]], read: Letter) -> list[Letter]:
+    def _letters(self, id: str, sent: list[tuple[int, Message]], read: Envelope) -> list[Envelope]:
         """Address a step's output messages to the next steps, recording a fork if there is one."""
         ports, forks = self._shape.edges[id], read["forks"]
         pairs = [(target, msg) for port, msg in sent if ports for target in ports[port]]
@@ -198,7 +198,7 @@ class DrawnGraph:
             forks = {**{step: msg for step, msg in forks.items() if step != id}, id: base}
         return [{"to": target, "from": id, "msg": msg, "forks": forks} for target, msg in pairs]
 
-    def _joined(self, id: str, letters: list[Letter]) -> list[Letter]:
+    def _joined(self, id: str, letters: list[Envelope]) -> list[Envelope]:
         """Merge the letters into one if each is from a different branch; otherwise keep them."""
         if len(letters) < 2 or self._facts[id][0] in _GATHERING:
             return letters
@@ -220,7 +220,7 @@ def node_name(text: str) -> str:
     return f"{name}_node" if name.startswith("__") else name
 
 
-def _join(earlier: Letter, later: Letter) -> Letter:
+def _join(earlier: Envelope, later: Envelope) -> Envelope:
     """Three-way merge the letters of two branches, with their last common fork as the base."""
     forks = {step: msg for step, msg in earlier["forks"].items() if step in later["forks"]}
     base: Message = next(reversed(forks.values()), {})

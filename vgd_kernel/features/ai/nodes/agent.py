@@ -467,7 +467,7 @@ class AgentLoop:
     def _check_steps(self, progress: Progress) -> None:
         if progress.steps >= self._config.most_steps:
             names = ", ".join(dict.fromkeys(c["name"] for c in progress.records + progress.pending))
-            raise CirclingError(
+            raise AgentLoopError(
                 f"The agent is still calling tools ({names}) after {progress.steps} steps. "
                 "Improve its instructions, or allow more steps."
             )
@@ -481,7 +481,7 @@ class AgentLoop:
 # Tool calls: validation, approval, results for the model, and loop detection.
 
 
-class CirclingError(FlowError):
+class AgentLoopError(FlowError):
     """The agent is stuck in a loop or has used all its steps."""
 
     code = "circling"
@@ -579,14 +579,14 @@ def check_progress(records: list[dict[str, Any]]) -> None:
     """Detect a loop: the last call repeated too often since the last new outcome.
 
     Raises:
-        CirclingError: The agent is in a loop.
+        AgentLoopError: The agent is in a loop.
     """
     alike = [{**record, "id": ""} for record in records]
     newest = next(at for at in reversed(range(len(alike))) if alike.index(alike[at]) == at)
     if alike[newest:].count(alike[-1]) >= MAX_REPEATS:
         last = records[-1]
         outcome = as_text(last.get("error", last.get("result")))
-        raise CirclingError(
+        raise AgentLoopError(
             f'The agent is stuck in a loop: it called "{last["name"]}" with '
             f"{as_text(last['args']):.200} {MAX_REPEATS} times and always got {outcome!r:.300}. "
             "Improve the tool or its description."

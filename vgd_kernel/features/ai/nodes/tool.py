@@ -115,7 +115,7 @@ class Tool(Node):
 
 
 class WiredTool:
-    """Implements `vgd_kernel.model.llm.tools.Toolbox` and an offer's `Entrance` for a tool node."""
+    """Implements `vgd_kernel.model.llm.tools.Toolbox` and an offer's `FlowTool` for a tool node."""
 
     def __init__(self, ctx: Context, config: Tool) -> None:
         """Listen for returned messages and for errors."""
