@@ -70,7 +70,7 @@ class RemoteRun(Questions, ABC):
         """Run a canvas command if it is meant for this run, and return whether it was."""
 
     @abstractmethod
-    def come_back(self) -> None:
+    def show_again(self) -> None:
         """Show the remote run again after a run in the kernel."""
 
     @abstractmethod
@@ -179,7 +179,7 @@ class CanvasBackend:
         self._state(running=False)
         engine_loop().call(self._post_debugger)
         if self.hosting is not None:
-            self.hosting.come_back()
+            self.hosting.show_again()
 
     def _post_debugger(self) -> None:
         state = self.flow.inspection.breakpoints.state()

@@ -115,11 +115,11 @@ class Cable:
 
 def lay(cable, mesh, other):
     """Have one member dial another through a cable, whatever that one says of its address."""
-    dial, standing = mesh.paths._dial, mesh.paths.standing
+    dial, existing = mesh.paths._dial, mesh.paths.existing_connection
 
-    def standing_by_cable(id):
+    def existing_by_cable(id):
         """Drop a connection past the cable; one that is being dialled now comes only later."""
-        caller = standing(id)
+        caller = existing(id)
         if id == other.id and caller and not caller.via:
             port = (caller._stream.writer.get_extra_info("peername") or ("", 0))[1]
             if port != split_address(cable.address)[1]:
@@ -127,4 +127,4 @@ def lay(cable, mesh, other):
         return caller
 
     mesh.paths._dial = lambda to: dial(cable.address if to == other.greeting.address else to)
-    mesh.paths.standing = standing_by_cable
+    mesh.paths.existing_connection = existing_by_cable

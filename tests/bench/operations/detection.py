@@ -96,7 +96,7 @@ def alarms(trace: Trace, begin: int = FROM) -> list[tuple[int, str]]:
             "f", "w", nodes={"n": node}, fullness=fullness, p99_s=signals["p99_s"][minute]
         )
         seen = Observation({"f": FlowReading("f", 1, [copy])}, WORKERS)
-        findings = analysis.look(seen, 60.0)
+        findings = analysis.analyze(seen, 60.0)
         if minute % FORECAST_EVERY == 0:
             outlook = _outlook(times, signals, limits, times[minute])
         add_predictions(findings, outlook, seen)

@@ -70,7 +70,7 @@ async def run_part(
     keys = CurveKeys(*zmq.curve_keypair())
     exchange = Exchange(keys, "127.0.0.1", lambda key: "bench", Path(FOLDER.name))
     wires = RunWires(exchange, "bench", epoch=1)
-    wires.lead(CROSSING, peers)
+    wires.route_to(CROSSING, peers)
     options = RunOptions(services={Wires: wires}, prepare=wires.prepare)
     run = await start(FlowDocument(entries), installed(), options)
     assert not run.problems, run.problems

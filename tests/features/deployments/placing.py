@@ -1,7 +1,7 @@
 """A placement machine to try: cards of workers, parts of flows, and a bench that checks it."""
 
 from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.control.machine_events import Settled, Show, Want
+from vgd_kernel.features.deployments.control.machine_events import SetDesiredState, Settled, Show
 from vgd_kernel.features.deployments.replicas import Part, deployment_of
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
@@ -34,7 +34,7 @@ class Bench:
 
     def want(self, name="f", revision=1, *parts, running=True, kind="nodes", **labels):
         parts = parts or (part(labels=labels),)
-        return self.do(Want(name, revision, parts, running, 10, kind))
+        return self.do(SetDesiredState(name, revision, parts, running, 10, kind))
 
     def copy(self, id="f"):
         return self.machine.items[deployment_of(id)].copies[id]

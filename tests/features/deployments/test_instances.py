@@ -17,10 +17,10 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Move,
     Restart,
     Retire,
+    SetDesiredState,
     Started,
     StartOn,
     StopOn,
-    Want,
 )
 from vgd_kernel.features.deployments.group_status import group_status
 
@@ -99,7 +99,7 @@ def test_every_connected_member_has_exactly_its_own_instance(seed):
         parts = chance.choice([(METERS,), (METERS,), (METERS, part("sink")), (part(),)])
         events = [
             Joined(meter(number, port, role)), Lost(address, "silent", step, False),
-            Want("f", step + 2, parts, chance.random() < 0.8, 10), Retire(f"m{number}"),
+            SetDesiredState("f", step + 2, parts, chance.random() < 0.8, 10), Retire(f"m{number}"),
             Started(id, copy.epoch if copy else 0), Move(id), Restart(id, address), Drain(address),
         ]  # fmt: skip
         for effect in bench.do(chance.choice(events)):
@@ -120,8 +120,11 @@ def test_every_connected_member_has_exactly_its_own_instance(seed):
 def test_the_work_grows_linearly_with_the_devices():
     def calls(count):
         machine, parts = Bench().machine, (METERS, part("sink"))
-        events = [Want("f", 1, parts, True), *(Joined(meter(n + 1)) for n in range(count))]
-        events += [Want("f", 2, parts, True)]
+        events = [
+            SetDesiredState("f", 1, parts, True),
+            *(Joined(meter(n + 1)) for n in range(count)),
+        ]
+        events += [SetDesiredState("f", 2, parts, True)]
         events += [Lost(f"h:{count - n}", "silent", 0, False) for n in range(count)]
         with cProfile.Profile() as profile:
             for event in events:

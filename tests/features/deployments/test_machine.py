@@ -12,7 +12,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
     FollowOn,
     Forget,
     Joined,
-    Kept,
     Load,
     Lost,
     Place,
@@ -22,6 +21,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Started,
     StartOn,
     StopOn,
+    UpdateFailed,
 )
 from vgd_kernel.features.deployments.planner import WORKER_LABEL
 
@@ -134,7 +134,7 @@ def refused(bench):
     bench.want()
     bench.do(Started("f", 11))
     bench.want(revision=2)
-    bench.do(Kept("f", 12, 1, "a node does not start"))
+    bench.do(UpdateFailed("f", 12, 1, "a node does not start"))
     return bench
 
 

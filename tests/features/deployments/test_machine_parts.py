@@ -13,17 +13,17 @@ from vgd_kernel.features.deployments.control.machine_events import (
     FollowOn,
     Forget,
     Joined,
-    Kept,
     Lost,
     Move,
     Place,
     Refused,
     Restart,
+    SetDesiredState,
     Settled,
     Started,
     StartOn,
     StopOn,
-    Want,
+    UpdateFailed,
 )
 from vgd_kernel.features.deployments.replicas import copy_id, deployment_of
 
@@ -208,7 +208,7 @@ PARTS = st.lists(
     min_size=1, unique_by=lambda part: part.name,
 ).map(tuple)  # fmt: skip
 EVENTS = st.one_of(
-    st.builds(Want, NAMES, st.integers(1, 2), PARTS, st.booleans(), st.just(10)),
+    st.builds(SetDesiredState, NAMES, st.integers(1, 2), PARTS, st.booleans(), st.just(10)),
     st.builds(Forget, NAMES),
     st.just(Settled()),
     st.builds(lambda port, on: Drain(f"h:{port}", on), PORTS, st.booleans()),
@@ -223,7 +223,7 @@ EVENTS = st.one_of(
     st.builds(Move, IDS),
     st.builds(Started, IDS, EPOCHS),
     st.builds(Refused, IDS, EPOCHS, st.just("no")),
-    st.builds(Kept, IDS, EPOCHS, st.just(1), st.just("no")),
+    st.builds(UpdateFailed, IDS, EPOCHS, st.just(1), st.just("no")),
 )  # fmt: skip
 
 

@@ -65,11 +65,11 @@ async def test_the_servers_of_two_folders_share_an_identity_but_no_worker(tmp_pa
         await worker.start(CARD)
         stack.push_async_callback(worker.close)
         with pytest.raises(PeerError, match="no server has confirmed yet"):
-            await worker.mesh.paths.meet(other.greeting.address)
-        worker.belong("own")
+            await worker.mesh.paths.connect_address(other.greeting.address)
+        worker.join_cluster("own")
         with pytest.raises(PeerError, match="another cluster"):
-            await other.paths.meet(worker.mesh.greeting.address)
-        await worker.mesh.paths.meet(own.greeting.address)
+            await other.paths.connect_address(worker.mesh.greeting.address)
+        await worker.mesh.paths.connect_address(own.greeting.address)
         await until(lambda: schedulers and cards["own"])
         assert (schedulers, cards["other"], other.roster.members) == (["tls://own:1"], [], {})
 
@@ -101,7 +101,7 @@ async def test_a_mesh_of_another_name_is_left_alone(tmp_path):
     async with meshes(tmp_path) as make:
         a, b = await make("a", mesh_name="staging"), await make("b")
         with pytest.raises(PeerError, match="Use the same VGD_MESH_NAME"):
-            await b.paths.meet(a.greeting.address)
+            await b.paths.connect_address(a.greeting.address)
         assert a.roster.members == b.roster.members == {}
 
 

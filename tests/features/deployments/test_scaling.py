@@ -7,7 +7,7 @@ from vgd_kernel.features.deployments.control.scaling import (
     Empty,
     End,
     Grow,
-    Relieve,
+    MoveReplica,
     Scaler,
     WorkerLoad,
 )
@@ -18,14 +18,14 @@ def worker(name, load=0.0, latency_s=0.001, *, draining=False, **queued):
 
 
 def steps(scaler, readings, *times):
-    return [scaler.look(readings, time_s) for time_s in times]
+    return [scaler.next_step(readings, time_s) for time_s in times]
 
 
 def test_a_worker_that_is_pressed_for_long_is_relieved_by_one_that_is_started_for_it():
     scaler, pressed = Scaler(1, 2), worker("1", 1.0, f=5000, g=10)
     assert steps(scaler, [pressed], 0, 1, OVERLOAD_S) == [None, None, Grow()]
     both = [pressed, worker("2")]
-    assert steps(scaler, both, OVERLOAD_S + 1, OVERLOAD_S + PAUSE_S) == [None, Relieve("f")]
+    assert steps(scaler, both, OVERLOAD_S + 1, OVERLOAD_S + PAUSE_S) == [None, MoveReplica("f")]
 
 
 def test_a_late_answer_is_a_sign_too_but_a_burst_is_none():

@@ -55,13 +55,13 @@ async def test_certificates_are_renewed_at_half_time_while_the_link_goes_on(
     working, card = await start(worker)
     link = await Link.connect(card, trust.identity)
     running = asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S))
-    await trust.look([link])
+    await trust.check_certificates([link])
     before = (worker.peer.serial, trust.identity.peer.serial)
     later_s.append(HOUR_S / 2)
-    await trust.look([link])
+    await trust.check_certificates([link])
     after = (worker.peer.serial, trust.identity.peer.serial)
     assert not set(before) & set(after), "both are new"
-    await trust.look([link])
+    await trust.check_certificates([link])
     assert (worker.peer.serial, trust.identity.peer.serial) == after, "and renewed once"
     await link.request("shutdown")
     await working
@@ -78,7 +78,7 @@ async def test_a_revoked_worker_is_told_and_cut_off_without_a_restart(authority,
         asyncio.ensure_future(link.run(lambda _: None, silent_after_s=PATIENCE_S)) for link in links
     ]
     authority.revoke("bad")
-    await trust.look(links)
+    await trust.check_certificates(links)
     with pytest.raises(PlatformError, match="the worker bad was revoked"):
         await started[1][0]
     await running[1]

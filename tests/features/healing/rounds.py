@@ -44,7 +44,7 @@ class Loop:
         for _ in range(rounds):
             self.time += 5
             seen = Observation({each.name: each for each in flows}, self.workers)
-            findings = self.analysis.look(seen, 5.0)
+            findings = self.analysis.analyze(seen, 5.0)
             add_predictions(findings, self.outlook, seen)
             for key, failure in findings.failures.items():
                 findings.failures[key] = replace(failure, time=self.time)

@@ -22,7 +22,12 @@ from vgd_kernel.features.deployments.control.catalog import Catalog, check_place
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
 from vgd_kernel.features.deployments.control.controller import GROUP_SHOW_S, Controller
 from vgd_kernel.features.deployments.control.journals import Journal, Journals
-from vgd_kernel.features.deployments.control.machine_events import Drain, Restart, Retire, Want
+from vgd_kernel.features.deployments.control.machine_events import (
+    Drain,
+    Restart,
+    Retire,
+    SetDesiredState,
+)
 from vgd_kernel.features.deployments.control.replica_router import ReplicaRouter
 from vgd_kernel.features.deployments.control.scaling import Scaler
 from vgd_kernel.features.deployments.control.serializers import (
@@ -723,7 +728,7 @@ class Deployments:
         if is_wanted:
             self._stopped_for.pop(name, None)
             self.ensure_cluster()
-        want = Want(name, row.revision, spec.parts, is_wanted, row.first_epoch, kind)
+        want = SetDesiredState(name, row.revision, spec.parts, is_wanted, row.first_epoch, kind)
         handled = self.controller.post(want)
         await handled.wait()
         self.rollouts.notice(name)

@@ -101,15 +101,15 @@ class Trust:
         return self.authority.issue(worker, "worker", folder / worker).folder
 
     async def run(self, links: Callable[[], Iterable[Link]]) -> None:
-        """Call `look` periodically, until canceled."""
+        """Call `check_certificates` periodically, until canceled."""
         while True:
             try:
-                await self.look(tuple(links()))
+                await self.check_certificates(tuple(links()))
             except (VgdError, OSError) as error:
                 logger.warning("Certificate maintenance failed: %s", error)
             await asyncio.sleep(EVERY_S)
 
-    async def look(self, links: Collection[Link]) -> None:
+    async def check_certificates(self, links: Collection[Link]) -> None:
         """Send the revocation list, disconnect revoked workers, and renew due certificates."""
         if self.authority is None:
             self.identity.refresh()

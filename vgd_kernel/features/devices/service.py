@@ -361,7 +361,7 @@ class Devices:
             )
         if authority is not None and self._controller.trust is not None:
             await asyncio.to_thread(_revoke, authority, name)
-            await self._controller.trust.look(tuple(self._controller.links.values()))
+            await self._controller.trust.check_certificates(tuple(self._controller.links.values()))
         for link in self._open_links(name):
             link.abort()
         while self._controller.machine.worker_named(name) and not self._open_links(name):  # noqa: ASYNC110 - the machine has no event for it

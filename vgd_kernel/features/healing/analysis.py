@@ -74,7 +74,7 @@ class Analysis:
         self._elapsed_s = 0.0
         self._findings = Findings()
 
-    def look(self, seen: Observation, elapsed_s: float) -> Findings:
+    def analyze(self, seen: Observation, elapsed_s: float) -> Findings:
         """Analyze a round that came ``elapsed_s`` after the previous one."""
         self._findings = findings = Findings(flows=frozenset(seen.flows))
         self._lasted, self._lasting, self._elapsed_s = self._lasting, {}, elapsed_s
@@ -150,7 +150,7 @@ class Analysis:
                 self._findings.unmeasured |= {_key(flow, k, id) for k in ("errors", "regression")}
             if not node.messages:
                 continue
-            failing = rates.look(copy.id, id, node)
+            failing = rates.add_round(copy.id, id, node)
             if failing is not None and failing.is_since_revision:
                 yield _regression(flow, copy, id, failing)
             elif failing is not None and id not in callers and not is_shared:

@@ -86,7 +86,7 @@ class ErrorRates:
         self._failing_before = {node for _, node in self._streaks}
         self._records, self._streaks, self._total_rounds = {}, {}, {}
 
-    def look(self, copy: str, node: str, reading: NodeReading) -> Failing | None:
+    def add_round(self, copy: str, node: str, reading: NodeReading) -> Failing | None:
         """Add a round in which a node had messages; return `Failing` if it has stopped working."""
         record = self._records.setdefault(node, Tally())
         normal = record if record.is_record else self._before(node)

@@ -103,7 +103,7 @@ class Healing:
             self._reporter.report(incident)
         self._deployments.remarks["healing"] = self._reporter.remark
         if self._settings.healing != "off":
-            self._collector.subscribe(self.look)
+            self._collector.subscribe(self.run_round)
         else:
             self._collector.subscribe(self._collect_dead_letters)
 
@@ -114,11 +114,11 @@ class Healing:
 
     # -- the loop ------------------------------------------------------------------------------
 
-    async def look(self, snapshot: Snapshot) -> None:
+    async def run_round(self, snapshot: Snapshot) -> None:
         """Run one round. Remedies continue in the background."""
         unwell = {key.subject.flow for key in self._healer.open}
         seen = await self._monitor.observe(snapshot, unwell)
-        findings = self._analysis.look(seen, snapshot.elapsed_s)
+        findings = self._analysis.analyze(seen, snapshot.elapsed_s)
         await self._look_ahead(snapshot)
         add_predictions(findings, self._outlook, seen)
         await Assessment(self._deployments, self._states, seen).complete(findings)

@@ -79,7 +79,7 @@ class Follower:
         self._needs_snapshot = False
         self.applied, self.schema = replica.position()
 
-    def look(self) -> None:
+    def refresh_position(self) -> None:
         """Reread the file's position, which the store advances while this server leads."""
         applied, self.schema = self._replica.position()
         self.applied = NOTHING if self._needs_snapshot else applied
@@ -95,7 +95,7 @@ class Follower:
             sqlite3.Error: The file cannot be written.
             OSError: A snapshot cannot be written.
         """
-        self.look()
+        self.refresh_position()
         while True:
             tail = self._read(of)
             if self.applied == tail.head:
@@ -104,7 +104,7 @@ class Follower:
                 self._apply(tail.entries)
             else:
                 self._take_snapshot(at_least=min(tail.entries, default=tail.head + 1) - 1)
-            self.look()
+            self.refresh_position()
             if self.applied >= tail.head:
                 return
 
@@ -328,7 +328,7 @@ class Member:
             [steps.get(own)],
         )
         self._replica.begin()
-        self.follower.look()
+        self.follower.refresh_position()
         self._save_membership(replace(self.membership, ticket=outcome.items[-1][0].created))
 
     def _election_delay(self) -> float:
@@ -354,7 +354,7 @@ class Member:
     def _follow(self) -> None:
         term = self.campaign.term
         if term is not None and term is self._ready:
-            self.follower.look()
+            self.follower.refresh_position()
         elif term is not None:
             self._prepare(term)
         elif self.membership.ticket and not self.campaign.failure:

@@ -59,7 +59,7 @@ class Driver:
         self._transfers = asyncio.Semaphore(TRANSFERS)
         self._locks: dict[str, Lock] = {}  # most devices have the same needs
 
-    def look(self, passed_s: float = 0.0) -> dict[str, Link]:
+    def advance(self, passed_s: float = 0.0) -> dict[str, Link]:
         links = {link.card.name: link for link in self._controller.links.values()}
         cards = {name: link.card for name, link in links.items()}
         if not self._is_busy():
@@ -85,7 +85,7 @@ class Driver:
         try:
             while True:
                 await self._controller.leading.held()
-                links = self.look(STEP_S)
+                links = self.advance(STEP_S)
                 is_open = self.upgrade.is_open
                 try:
                     await self.save()
@@ -281,7 +281,7 @@ class Upgrades:
                 waves=Waves(shares=tuple(request.shares), max_failures=request.max_failures),
             )
             driver = self._driver_of(upgrade)
-            driver.look()
+            driver.advance()
             if not upgrade.named("installing", "current", "offline"):
                 causes = [f"{n} is {d.state}: {d.reason}" for n, d in upgrade.devices.items()]
                 more = [f"There are {len(causes) - 10} more."] if causes[10:] else []
@@ -303,7 +303,7 @@ class Upgrades:
         elif upgrade.state != "running":
             raise UpgradeStateError(f"Upgrade {upgrade.id} has already ended ({upgrade.state}).")
         upgrade.is_canceled = True
-        driver.look()
+        driver.advance()
         await driver.save()
         return upgrade.to_json()
 

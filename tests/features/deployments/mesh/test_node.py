@@ -97,7 +97,7 @@ async def test_a_certificate_of_another_authority_is_not_let_in(tmp_path):
         foreign = Authority.create(tmp_path / "other").issue("b", "worker", tmp_path / "foreign")
         b = await make("b", identity=foreign)
         with pytest.raises(PeerError, match="another authority"):
-            await b.paths.meet(a.greeting.address)
+            await b.paths.connect_address(a.greeting.address)
         assert a.roster.members == b.roster.members == {}
 
 
@@ -105,7 +105,7 @@ async def test_a_member_with_an_old_version_is_named_and_gets_no_key(tmp_path):
     async with meshes(tmp_path) as make:
         a = await make("a")
         old = await make("old", says={"protocol": 1, "version": "0.1.0"})
-        await old.paths.meet(a.greeting.address)
+        await old.paths.connect_address(a.greeting.address)
         assert (
             "runs VisualGridDev 0.1.0, which is too much older" in a.roster.members[old.id].problem
         )

@@ -77,7 +77,7 @@ async def test_an_old_request_from_the_log_does_not_answer_a_new_client(exchange
         if payload == b"old":
             await edge.close()
     central.receive("w", answer)
-    wire.lead([exchanges.peer(central)])
+    wire.route_to([exchanges.peer(central)])
     await until(lambda: answers)
     assert answers == [b"new"]
 
@@ -97,7 +97,7 @@ async def test_a_log_that_nobody_claims_is_adopted_and_passes_the_fence_of_a_new
     sibling.backlogs.search()
     (log,) = sibling.backlogs.report()["logs"]
     assert (log["count"], log["is_backlog"]) == (2, True)
-    sibling.backlogs.lead(log["log"], "w", [exchanges.peer(central)])
+    sibling.backlogs.route_to(log["log"], "w", [exchanges.peer(central)])
     await until(lambda: not sibling.backlogs.adopted)
     assert taken.got == [3, 1, 2]
 

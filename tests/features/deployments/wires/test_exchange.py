@@ -135,7 +135,7 @@ async def test_a_receiver_may_come_later_than_its_sender(exchanges, sink):
     a, b = exchanges(), exchanges()
     wire = a.connect("w")
     wire.send({"payload": 1})
-    wire.lead([exchanges.peer(b)])
+    wire.route_to([exchanges.peer(b)])
     other = sink()
     b.receive("other", other)
     a.connect("other", [exchanges.peer(b)]).send({"payload": 0})
@@ -156,12 +156,12 @@ async def test_two_copies_on_one_worker_share_the_messages_until_one_is_gone(exc
         wire.send({"payload": number})
     await until(lambda: [taken.got for taken in takers] == [[0, 2], [1, 3]])
     await until(lambda: not wire.when_settled(lambda: None))  # else they come again
-    wire.lead([copies[1]])
+    wire.route_to([copies[1]])
     for number in (4, 5):
         wire.send({"payload": number})
     await until(lambda: takers[1].got == [1, 3, 4, 5])
     await until(lambda: not wire.when_settled(lambda: None))
-    wire.lead([None, copies[0]])
+    wire.route_to([None, copies[0]])
     for number in (6, 7):
         wire.send({"payload": number})
     await until(lambda: takers[0].got == [0, 2, 7])
@@ -179,7 +179,7 @@ async def test_what_was_not_acknowledged_goes_where_the_receiver_has_moved(excha
     await until(lambda: not wire.when_settled(lambda: None))
     wire.send({"payload": 2})
     await until(lambda: first.got == [1, 2])
-    wire.lead([exchanges.peer(c)])
+    wire.route_to([exchanges.peer(c)])
     wire.send({"payload": 3})
     await until(lambda: second.got == [2, 3])
 
@@ -352,7 +352,7 @@ async def test_a_table_comes_as_arrow_to_who_knows_it_and_as_columns_to_others(
     wire.send({"payload": table})
     await until(lambda: len(knowing.got) == 2)
     assert [any(is_arrow(part) for part in parcel[1:]) for (parcel,) in streams] == [False, True]
-    wire.lead([exchanges.peer(c)])
+    wire.route_to([exchanges.peer(c)])
     wire.send({"payload": table})
     await until(lambda: len(other.got) == 3)
     wire.send({"payload": table})

@@ -67,7 +67,7 @@ class Cluster:
             wires = self.wires[part.name] = RunWires(homes[part.name], "d", epoch=1)
             for crossing in found.crossings:
                 if crossing.origin == part.name:
-                    wires.lead(crossing, [self._exchanges.peer(homes[crossing.to])])
+                    wires.route_to(crossing, [self._exchanges.peer(homes[crossing.to])])
             services = wires.beside(network_services(NetworkSettings()))
             options = RunOptions(services=services, prepare=wires.prepare)
             run = await start(FlowDocument(part.entries), registry, options)

@@ -56,9 +56,9 @@ async def test_no_key_is_in_two_hands_and_each_keeps_its_order(seed):
     for number in range(2000):
         sides.shift.send({"topic": rng.randrange(40), "number": number})
         if rng.random() < 0.02:
-            sides.shift.aim(rng.choice([0, 26, 128, SLOTS]), "topic")
+            sides.shift.set_canary_slots(rng.choice([0, 26, 128, SLOTS]), "topic")
         elif number == 0:
-            sides.shift.aim(0, "topic")
+            sides.shift.set_canary_slots(0, "topic")
         sides.let_go(rng.choice(["home", "canary"]), rng.randrange(7))
         if rng.random() < 0.3:
             await asyncio.sleep(0)
@@ -80,7 +80,7 @@ async def test_no_key_is_in_two_hands_and_each_keeps_its_order(seed):
 
 async def test_without_a_key_the_canary_gets_its_share_in_turn():
     sides = Sides()
-    sides.shift.aim(SLOTS // 4, "")
+    sides.shift.set_canary_slots(SLOTS // 4, "")
     for _ in range(SLOTS):
         sides.shift.send({})
     sides.shift.flush()
@@ -89,7 +89,7 @@ async def test_without_a_key_the_canary_gets_its_share_in_turn():
 
 async def test_a_message_that_cannot_travel_is_handled_at_home():
     sides = Sides()
-    sides.shift.aim(SLOTS, "topic")
+    sides.shift.set_canary_slots(SLOTS, "topic")
     sides.shift.send({"socket": True})
     sides.shift.flush()
     assert sides.order == [("home", {"socket": True})]

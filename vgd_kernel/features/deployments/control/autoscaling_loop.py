@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.control.scaling import (
     Empty,
     End,
     Grow,
-    Relieve,
+    MoveReplica,
     Scaler,
     Step,
     WorkerLoad,
@@ -27,7 +27,7 @@ async def autoscale(cluster: Cluster, controller: Controller, scaler: Scaler) ->
     """Evaluate the workers' load once per heartbeat, until canceled."""
     while True:
         await asyncio.sleep(BEAT_S)
-        step = scaler.look(_readings(controller), time.monotonic())
+        step = scaler.next_step(_readings(controller), time.monotonic())
         if step is not None:
             logger.info("Workers in the built-in cluster: %s", step)
             _apply(step, cluster, controller)
@@ -50,7 +50,7 @@ def _apply(step: Step, cluster: Cluster, controller: Controller) -> None:
     match step:
         case Grow():
             cluster.grow()
-        case Relieve(copy):
+        case MoveReplica(copy):
             controller.post(Move(copy))
         case Empty(address):
             controller.post(Drain(address))

@@ -121,7 +121,7 @@ class BacklogTracker:
         try:
             while True:
                 await may_order()
-                if await self.look(link):
+                if await self.sync(link):
                     await asyncio.sleep(POLL_S if link.card.uplink else BUSY_POLL_S)
                 else:
                     is_empty = not any(log.count for _, log in self._logs_on(address))
@@ -142,7 +142,7 @@ class BacklogTracker:
         """
         since_s = time.monotonic() - ADOPTION_S
         self._orphaned = {disk: at_s for disk, at_s in self._orphaned.items() if at_s > since_s}
-        await self.look(link)
+        await self.sync(link)
         if not self._orphaned:
             return
         by_disk = {self._disks.get(each.card.address): each for each in links}
@@ -150,9 +150,9 @@ class BacklogTracker:
         neighbors = [each for disk, each in by_disk.items() if disk in self._orphaned]
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(NEIGHBOR_LIMIT_S):
-                await asyncio.gather(*(self.look(each, adopt=True) for each in neighbors))
+                await asyncio.gather(*(self.sync(each, adopt=True) for each in neighbors))
 
-    async def look(self, link: Link, *, adopt: bool = False) -> bool:
+    async def sync(self, link: Link, *, adopt: bool = False) -> bool:
         """Send a worker its orders and read its report; return whether a backlog is moving."""
         if not link.card.can("backlogs"):
             return False

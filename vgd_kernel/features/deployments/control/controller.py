@@ -363,7 +363,7 @@ class Controller:
         self.vitals[address] = Vitals(heard_s=time.monotonic(), packages=link.packages)
         free, hear = partial(self._offline_replicas, address), partial(self._on_vitals, address)
         beat = partial(poll_vitals, link, free, hear, limit_s)
-        tasks = [asyncio.ensure_future(self.leading.accompany(link, beat))]
+        tasks = [asyncio.ensure_future(self.leading.renew_lease(link, beat))]
         if card.can("backlogs"):
             tasks.append(asyncio.ensure_future(self.backlogs.watch(link, self.leading.held)))
         if not card.can("faults"):

@@ -118,7 +118,7 @@ class Leadership:
                 if self.is_held:
                     raise
 
-    async def accompany(self, link: Link, beat: Callable[[], Awaitable[None]]) -> None:
+    async def renew_lease(self, link: Link, beat: Callable[[], Awaitable[None]]) -> None:
         """Renew a worker's lease by ``beat`` while the term is held, until canceled."""
         while True:
             await self.held()

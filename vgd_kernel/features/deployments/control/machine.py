@@ -58,7 +58,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
     FollowOn,
     Forget,
     Joined,
-    Kept,
     Load,
     Lost,
     Move,
@@ -74,12 +73,13 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Restart,
     Retire,
     SaveDevice,
+    SetDesiredState,
     Settled,
     Show,
     Started,
     StartOn,
     StopOn,
-    Want,
+    UpdateFailed,
 )
 from vgd_kernel.features.deployments.control.offline_policy import OfflinePolicy, why_pinned
 from vgd_kernel.features.deployments.control.placement_rules import (
@@ -217,7 +217,7 @@ class PlacementMachine:
         for address in addresses:
             self.workers[address] = replace(self.workers[address], labels=card.labels)
         card = self.worker_named(card.name) or card
-        self._pinning.meet(card)
+        self._pinning.record_card(card)
         items = self.items.values()
         effects: list[Effect] = [record for item in items for record in enroll(item, card)]
         effects += self._sync_device(card.name)
@@ -455,8 +455,8 @@ class PlacementMachine:
         match event:
             case Load():
                 return self._load(event)
-            case Want():
-                return self._want(event)
+            case SetDesiredState():
+                return self._set_desired_state(event)
             case Forget(name):
                 item = self.items.pop(name, None)
                 copies = item.copies.values() if item is not None else ()
@@ -504,8 +504,8 @@ class PlacementMachine:
                 return self._prepared(event)
             case Refused():
                 return self._refuse(event)
-            case Kept():
-                return self._on_kept(event)
+            case UpdateFailed():
+                return self._on_update_failed(event)
             case Move(name):
                 moved = self.copy(name)
                 return [] if moved and self.when_alone(moved) == "here" else self._move(name)
@@ -530,7 +530,7 @@ class PlacementMachine:
                 )
         return [Show(event.name, "")]
 
-    def _want(self, event: Want) -> list[Effect]:
+    def _set_desired_state(self, event: SetDesiredState) -> list[Effect]:
         item = self.items.setdefault(
             event.name, ReplicaSet(event.name, event.revision, event.first_epoch)
         )
@@ -569,7 +569,7 @@ class PlacementMachine:
         self.workers[card.address] = card
         self.rejected.pop(card.name, None)
         self._modules[card.address] = event.modules
-        self._pinning.meet(card)
+        self._pinning.record_card(card)
         self.busy.pop(card.address, None)
         for item in self.items.values() if self.worker_named(card.name) is card else ():
             effects += enroll(item, card)
@@ -652,7 +652,7 @@ class PlacementMachine:
         card, copies = self._drop_worker(event.address)
         ids = [copy.id for copy in copies]
         pinned = [c.id for c in copies if self._pinning.awaits_home(c, ended=event.ended)]
-        effects = list(self._pardon(event, ids))
+        effects = list(self._clear_failed(event, ids))
         verdict = self._suspects.judge(event, ids, may_split=not pinned)
         for copy in copies:
             item, is_pinned = self.items[deployment_of(copy.id)], copy.id in pinned
@@ -696,7 +696,7 @@ class PlacementMachine:
         else:
             return False
         copy.phase, copy.ends_workers = "failed", True
-        self._suspects.convict(copy.id, neighbors, lost.now)
+        self._suspects.mark_failed(copy.id, neighbors, lost.now)
         return True
 
     def _clear_losses(self, copy: Copy) -> None:
@@ -704,9 +704,9 @@ class PlacementMachine:
         copy.was_lost = copy.ends_workers = False
         self._suspects.forget(copy.id)
 
-    def _pardon(self, lost: Lost, ids: list[str]) -> Iterator[Effect]:
+    def _clear_failed(self, lost: Lost, ids: list[str]) -> Iterator[Effect]:
         """Restart the failed replicas that may have been blamed for a neighbor's crashes."""
-        for copy in map(self.copy, self._suspects.pardon(lost, ids)):
+        for copy in map(self.copy, self._suspects.clear_failed(lost, ids)):
             if copy is not None and copy.phase == "failed" and copy.ends_workers:
                 copy.phase, copy.reason, copy.losses, copy.ends_workers = "waiting", "", [], False
                 item = self.items[deployment_of(copy.id)]
@@ -791,7 +791,7 @@ class PlacementMachine:
         note = item.about(copy, f"failed to start: {event.why}")
         return [Show(item.name, note), *self._place_waiting()]
 
-    def _on_kept(self, event: Kept) -> list[Effect]:
+    def _on_update_failed(self, event: UpdateFailed) -> list[Effect]:
         copy = self._awaited(event.name, event.epoch)
         if copy is None:
             return []

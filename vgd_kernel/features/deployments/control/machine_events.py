@@ -1,7 +1,7 @@
 """The placement machine's inputs (events) and outputs (effects).
 
-``name`` is a deployment's name in `Load`, `Want`, `Forget` and `Show`, and otherwise a replica's ID
-(see `vgd_kernel.features.deployments.replicas`).
+``name`` is a deployment's name in `Load`, `SetDesiredState`, `Forget` and `Show`, and otherwise
+a replica's ID (see `vgd_kernel.features.deployments.replicas`).
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ class Load:
 
 
 @dataclass(frozen=True, slots=True)
-class Want:
+class SetDesiredState:
     """The user deployed, scaled, started or stopped a deployment.
 
     ``kind`` says which nodes restart for a new revision. The other fields are as in `Load`.
@@ -207,7 +207,7 @@ class Refused:
 
 
 @dataclass(frozen=True, slots=True)
-class Kept:
+class UpdateFailed:
     """A worker could not apply a newer revision; the current one keeps running in this epoch."""
 
     name: str
@@ -265,7 +265,7 @@ class Prepared:
 
 ClusterEvent = (
     Load
-    | Want
+    | SetDesiredState
     | Forget
     | Relabeled
     | Retire
@@ -282,7 +282,7 @@ ClusterEvent = (
     | Building
     | Prepared
     | Refused
-    | Kept
+    | UpdateFailed
     | Drain
     | Move
     | Restart

@@ -31,7 +31,7 @@ class OfflinePolicy:
         self._machines: dict[str, WorkerCard] = {}
         self._terms: dict[str, _LastOrder] = {}
 
-    def meet(self, card: WorkerCard) -> None:
+    def record_card(self, card: WorkerCard) -> None:
         """Record a machine's card, which is kept after the machine disconnects."""
         self._machines[card.home or card.name] = card
 

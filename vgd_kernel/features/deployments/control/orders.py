@@ -18,7 +18,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Building,
     ClusterEvent,
     FollowOn,
-    Kept,
     Prepared,
     PrepareOn,
     Refused,
@@ -26,6 +25,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Started,
     StartOn,
     StopOn,
+    UpdateFailed,
 )
 from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
 from vgd_kernel.features.deployments.folders import problems_of_old_worker
@@ -246,7 +246,7 @@ class Orders:
             faults = faults_of(with_faults(response))
             if response["refused"]:
                 running, why = int(response["revision"]), str(response["refused"])
-                event = Kept(order.name, order.epoch, running, why, problems, faults)
+                event = UpdateFailed(order.name, order.epoch, running, why, problems, faults)
                 self._controller.post(event)
             else:
                 self._controller.post(Started(order.name, order.epoch, problems, faults))
@@ -302,7 +302,7 @@ class Orders:
         if link is not None:
             await self._request(link, "stop", name=order.name, epoch=order.epoch)
             # its backlog precedes its successor's messages
-            await self._controller.backlogs.look(link)
+            await self._controller.backlogs.sync(link)
 
     async def _request(self, link: Link, op: str, **fields: Any) -> None:
         try:

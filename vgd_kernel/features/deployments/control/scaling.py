@@ -61,7 +61,7 @@ class Grow:
 
 
 @dataclass(frozen=True, slots=True)
-class Relieve:
+class MoveReplica:
     """Move a replica to another worker."""
 
     copy: str
@@ -81,7 +81,7 @@ class End:
     address: str
 
 
-Step = Grow | Relieve | Empty | End
+Step = Grow | MoveReplica | Empty | End
 
 
 class Scaler:
@@ -94,7 +94,7 @@ class Scaler:
         self._calm_since: float | None = None
         self._quiet_until = 0.0
 
-    def look(self, readings: Sequence[WorkerLoad], now_s: float) -> Step | None:
+    def next_step(self, readings: Sequence[WorkerLoad], now_s: float) -> Step | None:
         """Return the next step, or None, given all embedded workers and the monotonic time."""
         emptied = next((r for r in readings if r.draining and not r.queued), None)
         if emptied is not None:
@@ -122,7 +122,9 @@ class Scaler:
             ):
                 continue
             if any(not other.is_pressed and other.load < LIGHT_LOAD for other in working):
-                return Relieve(max(reading.queued, key=lambda copy: (reading.queued[copy], copy)))
+                return MoveReplica(
+                    max(reading.queued, key=lambda copy: (reading.queued[copy], copy))
+                )
             if len(working) < self._max_workers:
                 return Grow()
         is_calm = self._calm_since is not None and now_s - self._calm_since >= CALM_S

@@ -171,13 +171,13 @@ class Suspects:
         """Return how often a replica was charged within `MEMORY_S`."""
         return len(self._records[id].charges)
 
-    def convict(self, id: str, neighbors: Iterable[str], now: float) -> None:
+    def mark_failed(self, id: str, neighbors: Iterable[str], now: float) -> None:
         """Record that a replica has failed, and which others were on its last worker."""
         self._records[id].group = 0
         if not self._records[id].is_pardoned:
             self._neighbors[id] = now, frozenset(neighbors)
 
-    def pardon(self, lost: Lost, ids: Collection[str]) -> list[str]:
+    def clear_failed(self, lost: Lost, ids: Collection[str]) -> list[str]:
         """Return the failed replicas whose former neighbors have lost a worker without them."""
         pardoned = [
             id

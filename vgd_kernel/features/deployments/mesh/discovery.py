@@ -70,20 +70,20 @@ class Discovery:
         self._due_s: dict[tuple[str, str], float] = {}
         self._busy: set[tuple[str, str]] = set()
         self._round_s = 0.0
-        self._hurried = asyncio.Event()
+        self._scan_requested = asyncio.Event()
         self._dialing = asyncio.Semaphore(MAX_DIALS)
         self._tasks = TaskSet("scout")
 
-    def hurry(self, *, probe: bool = True) -> None:
+    def scan_now(self, *, probe: bool = True) -> None:
         """Scan the roster now and, with ``probe``, probe the neighbors."""
         if probe:
             self._round_s = 0.0
-        self._hurried.set()
+        self._scan_requested.set()
 
     def retry(self) -> None:
         """Retry every address now, since members that refused before may now accept."""
         self._due_s.clear()
-        self.hurry()
+        self.scan_now()
 
     def measurements(self) -> list[dict[str, Any]]:
         """Return latency, loss and path to each neighbour, as JSON."""
@@ -104,10 +104,10 @@ class Discovery:
             self._tasks.spawn(self._announce(host, join_port))
         try:
             while True:
-                self._hurried.clear()
+                self._scan_requested.clear()
                 pause_s = RETRY_S[0] if self._scan() else ROUND_S / 2
                 await asyncio.sleep(PAUSE_S)
-                await wait_for_event(self._hurried, pause_s)
+                await wait_for_event(self._scan_requested, pause_s)
         finally:
             await self._tasks.close()
 
@@ -135,7 +135,7 @@ class Discovery:
         self._due_s.pop(("meet", address), None)
         if len(self._announced) > MAX_ANNOUNCED:
             del self._announced[next(iter(self._announced))]
-        self.hurry(probe=False)
+        self.scan_now(probe=False)
 
     def _scan(self) -> bool:
         """Start the jobs that are due; return whether no other member is reachable."""
@@ -175,7 +175,7 @@ class Discovery:
         for member in mesh.roster.neighbors(now_s, [*self.partners(), *unwatched]):
             self._begin(("probe", member.id), 0.0, partial(self._probe, member))
         for member in members:
-            if (caller := mesh.paths.standing(member.id)) is not None and caller.via:
+            if (caller := mesh.paths.existing_connection(member.id)) is not None and caller.via:
                 self._begin(("direct", member.id), 0.0, partial(mesh.paths.direct, member.id))
         first = sorted(members, key=lambda member: member.role != "server")[:MAX_SAVED]
         addresses = [member.greeting.address for member in first]
@@ -210,10 +210,10 @@ class Discovery:
     async def _connect_to(self, address: str) -> None:
         if address not in self._settings.bootstrap:
             async with self._dialing:
-                await self._mesh.paths.meet(address)
+                await self._mesh.paths.connect_address(address)
             return
         try:
-            await self._mesh.paths.meet(address)
+            await self._mesh.paths.connect_address(address)
         except PeerError as error:
             if not self._mesh.members() and self._failures.get(address) != str(error):
                 logger.warning("%s; retrying", error)
@@ -223,7 +223,7 @@ class Discovery:
         paths = self._mesh.paths
         async with self._dialing:
             try:
-                await paths.meet(rumor.address, rumor.id)
+                await paths.connect_address(rumor.address, rumor.id)
             except WrongPeerError as error:
                 member = self._mesh.roster.members.get(rumor.id)
                 claim = member.name if member else "a member"

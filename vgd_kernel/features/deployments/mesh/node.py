@@ -159,9 +159,9 @@ class Mesh:
     def announce(self, **fields: Any) -> None:
         """Update fields of the local `Greeting`, and notify the neighbors."""
         self.greeting = msgspec.structs.replace(self.greeting, **fields)
-        self.scout.hurry()
+        self.scout.scan_now()
 
-    def belong(self, cluster: str) -> None:
+    def join_cluster(self, cluster: str) -> None:
         """Join a cluster, and from now on communicate only with its members."""
         if cluster != self.greeting.cluster:
             self.announce(cluster=cluster)
@@ -214,15 +214,17 @@ class Mesh:
         began_s = time.monotonic()
         answer = await caller.request("greet", self.greeting)
         round_trip_s = time.monotonic() - began_s
-        await self._greeted(Peer("", member.role, member.name, member.serial), member.id, answer)
+        await self._handle_greeting(
+            Peer("", member.role, member.name, member.serial), member.id, answer
+        )
         return round_trip_s
 
     async def _greet(self, stream: MeshStream, caller: PeerClient) -> Member:
         peer, public_key = self.identity.watch(stream.writer)
         answer = await caller.request("greet", self.greeting)
-        return await self._greeted(peer, id_of(public_key), answer)
+        return await self._handle_greeting(peer, id_of(public_key), answer)
 
-    async def _greeted(self, peer: Peer, id: str, body: Any) -> Member:
+    async def _handle_greeting(self, peer: Peer, id: str, body: Any) -> Member:
         if id == self.id:
             raise PeerError(
                 "it uses the same identity as this process, but each process needs its own"
@@ -237,7 +239,7 @@ class Mesh:
                 f"{self.greeting.mesh!r}. Use the same VGD_MESH_NAME on both"
             )
         if not self.greeting.cluster:
-            self.belong(greeting.cluster)
+            self.join_cluster(greeting.cluster)
         if greeting.cluster != self.greeting.cluster and greeting.protocol == PROTOCOL:
             raise _OtherClusterError(
                 f"{peer.name} belongs to another cluster, or no server has confirmed yet that it "
@@ -249,16 +251,16 @@ class Mesh:
         if member.problem and (before is None or before.problem != member.problem):
             logger.warning("%s", member.problem)
         is_news = not member.problem and self._shown.get(id) != greeting
-        member = self.roster.greeted(member)
+        member = self.roster.record_greeting(member)
         if not member.problem and greeting.key is not None:
             await self._take_key(greeting.key)
         if is_news:
-            self.scout.hurry(probe=False)
+            self.scout.scan_now(probe=False)
         return member
 
     def _hear(self, rumor: Rumor) -> None:
         self.roster.hear(rumor, time.monotonic())
-        self.scout.hurry(probe=False)
+        self.scout.scan_now(probe=False)
 
     def review(self) -> None:
         """Apply new revocations, and notify subscribers if the members have changed."""
@@ -322,7 +324,7 @@ class Mesh:
     async def _answer(self, peer: Peer, id: str, topic: str, body: Any) -> Any:
         if topic == "greet":
             with contextlib.suppress(_OtherClusterError):  # it may take ours, and greet again
-                if not (await self._greeted(peer, id, body)).problem:
+                if not (await self._handle_greeting(peer, id, body)).problem:
                     return self.greeting
             return msgspec.structs.replace(self.greeting, key=None)
         if (sender := self.roster.members.get(id)) is None:

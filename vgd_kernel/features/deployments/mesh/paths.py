@@ -81,7 +81,7 @@ class Paths:
         self._tunnels = 0
         self._tasks = TaskSet("mesh paths")
 
-    async def meet(self, address: str, id: str = "") -> Member:
+    async def connect_address(self, address: str, id: str = "") -> Member:
         """Connect to an address and cache the connection; with ``id``, accept only that member.
 
         Raises:
@@ -117,7 +117,7 @@ class Paths:
             member.probes.clear()
         return member
 
-    def standing(self, id: str) -> PeerClient | None:
+    def existing_connection(self, id: str) -> PeerClient | None:
         """Return the connection to a member if there is one."""
         caller = self._callers.get(id)
         return caller if caller is not None and caller.is_open else None
@@ -129,7 +129,7 @@ class Paths:
             PeerError: The member cannot be reached directly.
         """
         async with self._locks[id, False]:
-            if (caller := self.standing(id)) is not None and not caller.via:
+            if (caller := self.existing_connection(id)) is not None and not caller.via:
                 return caller
             member, rumor = self._roster.members.get(id), self._roster.rumors.get(id)
             addresses = [member.greeting.address] if member else []
@@ -137,7 +137,7 @@ class Paths:
             failure = PeerError("its address is unknown")
             for address in addresses:
                 try:
-                    await self.meet(address, id)
+                    await self.connect_address(address, id)
                 except PeerError as error:
                     failure = error
                 else:
@@ -151,7 +151,7 @@ class Paths:
             PeerError: The member cannot be reached.
         """
         async with self._locks[id, True]:
-            if (caller := self.standing(id)) is not None:
+            if (caller := self.existing_connection(id)) is not None:
                 return caller
             try:
                 return await self.direct(id)

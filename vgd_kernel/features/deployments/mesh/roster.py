@@ -146,7 +146,7 @@ class Roster:
         self.rumors[rumor.id] = rumor
         self._rumor_times_s[rumor.id] = now_s
 
-    def greeted(self, member: Member) -> Member:
+    def record_greeting(self, member: Member) -> Member:
         """Record a greeting; return the member's entry, whose probes last until it restarts."""
         before = self.members.get(member.id)
         if before is None or before.greeting.life != member.greeting.life:

@@ -56,7 +56,7 @@ async def open_mesh(
         from vgd_kernel.features.deployments.mesh.node import Mesh
 
         mesh = Mesh(settings, identity, await _gossip(settings))
-        mesh.belong(cluster)
+        mesh.join_cluster(cluster)
         await mesh.start(host, join_port=join_port, reached_at=reached_at)
     except ModuleNotFoundError as error:
         problem = (

@@ -219,7 +219,7 @@ class DeploymentView(RemoteRun):
             }
         )  # fmt: skip
 
-    def come_back(self) -> None:
+    def show_again(self) -> None:
         """Show the deployment again, after a run in the kernel."""
         if self._task is not None:
             self.show()

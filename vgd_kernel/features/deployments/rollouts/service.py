@@ -555,8 +555,8 @@ class Rollouts:
         if name in self._resumed and reading.stable is not None:
             self._resumed.remove(name)  # the previous server may have counted some of this
             reading = replace(reading, stable=None, canary=None)
-        look = observe(item, rollout, reading, passed_s)
-        await self._decide(outcome, lambda rollout: rollout.step(look, goals))
+        observation = observe(item, rollout, reading, passed_s)
+        await self._decide(outcome, lambda rollout: rollout.step(observation, goals))
 
     async def _step_waves(
         self, outcome: Outcome, before: WaveRollout, item: ReplicaSet, passed_s: float
@@ -570,7 +570,7 @@ class Rollouts:
             readings.ask([c for c in due if c.device in current], goals, rollout.timed_ends),
             readings.ask([c for c in due if c.device not in current], goals),
         )
-        rollout.look(item, others | timed, goals, passed_s)
+        rollout.advance(item, others | timed, goals, passed_s)
         if wave := rollout.waves.released - before.waves.released:
             copies = [copy for copy in item.wanted() if copy.device in wave]
             rollout.take_baseline(await readings.ask(copies, goals))

@@ -163,23 +163,23 @@ class RolloutState(BaseModel):
             return None
         return sorted({id for end in self.behavior.ends for id in (end.old, end.new) if id})
 
-    def step(self, look: Observation, goals: Sequence[Goal]) -> None:
-        self.phase_s += look.passed_s
-        self.obstacle = "" if look.is_ready else look.obstacle
+    def step(self, observation: Observation, goals: Sequence[Goal]) -> None:
+        self.phase_s += observation.passed_s
+        self.obstacle = "" if observation.is_ready else observation.obstacle
         if self.phase == "returning":
-            self._return(look)
-        elif look.trouble:
+            self._return(observation)
+        elif observation.trouble:
             self.is_recalled = True
-            self._rule("rolled back", look.trouble)
+            self._rule("rolled back", observation.trouble)
         elif self.phase == "starting":
-            self._start(look)
-            if look.is_ready and not self.sources:  # it has had messages since it started
-                self._judge(look, goals)
+            self._start(observation)
+            if observation.is_ready and not self.sources:  # it has had messages since it started
+                self._judge(observation, goals)
         elif self.phase in ("judging", "waiting"):
-            self._judge(look, goals)
-        elif self.phase == "handing over" and look.is_shifted:
+            self._judge(observation, goals)
+        elif self.phase == "handing over" and observation.is_shifted:
             self._enter("updating")
-        elif self.phase == "updating" and look.is_ready:
+        elif self.phase == "updating" and observation.is_ready:
             self._enter("returning")
 
     def finish(self, who: str) -> None:
@@ -204,9 +204,9 @@ class RolloutState(BaseModel):
         if not self.goes_back:
             self._rule("rolled back", reason)
 
-    def _start(self, look: Observation) -> None:
-        why = look.obstacle or "it did not start"
-        if look.is_ready:
+    def _start(self, observation: Observation) -> None:
+        why = observation.obstacle or "it did not start"
+        if observation.is_ready:
             self._enter("judging")
         elif self.phase_s > START_LIMIT_S and self.sources:
             self.sources, self.note = (
@@ -217,16 +217,16 @@ class RolloutState(BaseModel):
         elif self.phase_s > START_LIMIT_S:
             self._rule("rolled back", f"it did not start within {START_LIMIT_S:g} s ({why})")
 
-    def _judge(self, look: Observation, goals: Sequence[Goal]) -> None:
-        if look.new is None or self.held_for:
+    def _judge(self, observation: Observation, goals: Sequence[Goal]) -> None:
+        if observation.new is None or self.held_for:
             return
-        self.trial.failures = dict(look.failures)
-        self.trial.add(goals, look.old, look.new, look.passed_s)
+        self.trial.failures = dict(observation.failures)
+        self.trial.add(goals, observation.old, observation.new, observation.passed_s)
         is_over = self.judged_s >= self.plan.duration_s
         is_keyed = bool(self.sources and self.plan.key)
         self.checks = self.trial.checks(goals, is_keyed=is_keyed, is_over=is_over)
         worse = self._texts("worse")
-        behavior = self._behavior_checks(look, is_keyed=is_keyed, is_over=is_over)
+        behavior = self._behavior_checks(observation, is_keyed=is_keyed, is_over=is_over)
         self.checks += behavior
         changed = [check for check in behavior if check.verdict == "worse"]
         open_checks = self._texts("too little traffic", "no data")
@@ -257,10 +257,12 @@ class RolloutState(BaseModel):
             if check.verdict == "too little traffic"
         )
 
-    def _behavior_checks(self, look: Observation, *, is_keyed: bool, is_over: bool) -> list[Check]:
-        if self.behavior is None or look.new is None:
+    def _behavior_checks(
+        self, observation: Observation, *, is_keyed: bool, is_over: bool
+    ) -> list[Check]:
+        if self.behavior is None or observation.new is None:
             return []
-        self.behavior.add(look.old, look.new, look.passed_s)
+        self.behavior.add(observation.old, observation.new, observation.passed_s)
         if self.behavior.has_older_worker and OLDER_WORKER_NOTE not in self.note:
             self.note = f"{self.note} {OLDER_WORKER_NOTE}".strip()
         return self.behavior.checks(self.plan.accept, is_keyed=is_keyed, is_over=is_over)
@@ -276,13 +278,17 @@ class RolloutState(BaseModel):
             and all(check.verdict == "passed" for check in behavior)
         )
 
-    def _return(self, look: Observation) -> None:
-        if look.trouble or (self.phase_s > RECALL_AFTER_S and not look.is_shifted):
+    def _return(self, observation: Observation) -> None:
+        if observation.trouble or (self.phase_s > RECALL_AFTER_S and not observation.is_shifted):
             self.is_recalled = True
-        self.calm_looks = self.calm_looks + 1 if look.is_shifted and look.is_drained else 0
+        self.calm_looks = (
+            self.calm_looks + 1 if observation.is_shifted and observation.is_drained else 0
+        )
         # twice: between two partitions a message is in neither
         is_late = self.phase_s > DRAIN_LIMIT_S
-        if self.calm_looks >= 2 or (is_late and (look.is_shifted or not look.is_ready)):
+        if self.calm_looks >= 2 or (
+            is_late and (observation.is_shifted or not observation.is_ready)
+        ):
             self._enter("over")
 
     def _texts(self, *verdicts: str) -> str:

@@ -130,7 +130,7 @@ class WaveRollout(RolloutState):
             past = [self.before[id] for id in answers]
             self.behavior = Behavior.begin(self.ends, past, is_in_place=True)
 
-    def look(
+    def advance(
         self, item: ReplicaSet, answers: Answers, goals: Sequence[Goal], passed_s: float
     ) -> None:
         """Advance by one observation, given the responses of the replicas that are `due`."""

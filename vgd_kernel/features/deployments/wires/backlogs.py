@@ -61,7 +61,7 @@ class Backlog:
 
     def peek(self, count: int) -> Batch | None:
         """Stop sending, and return some of the oldest messages; None while they are being read."""
-        self.lane.lead(None)
+        self.lane.route_to(None)
         batch = self.lane.outlet.peek(count)
         self.lane.dispatch(Retry())
         return batch
@@ -69,7 +69,7 @@ class Backlog:
     def remove(self, upto: int) -> None:
         self.lane.dispatch(Ack(self.lane.number, upto))
 
-    def press(self, lane: Lane, *, full: bool) -> None:
+    def on_backpressure(self, lane: Lane, *, full: bool) -> None:
         """Do nothing: it has no sources."""
 
     def lose(self, lost: Loss) -> None:
@@ -82,7 +82,7 @@ class Backlog:
     def refused(self, reason: str) -> None:
         """Do nothing: the server notifies the receiver that this worker may send."""
 
-    def greeted(self) -> None:
+    def on_arrow_support_changed(self) -> None:
         """Do nothing: its messages are packed already."""
 
 
@@ -193,7 +193,7 @@ class Backlogs:
             if (at_once or now_s - since_s >= UNCLAIMED_S) and not self._is_closed:
                 self._open(name)
 
-    def lead(self, name: str, channel: str, peers: Sequence[Peer | None]) -> None:
+    def route_to(self, name: str, channel: str, peers: Sequence[Peer | None]) -> None:
         """Send a backlog to the replicas that receive a wire; it waits if there are none."""
         backlog = self.adopted.get(name)
         if backlog is None or name not in self._lanes:
@@ -201,7 +201,7 @@ class Backlogs:
         lane = backlog.lane
         peer = peers[lane.log.label.index % len(peers)] if peers else None
         before, backlog.channel = backlog.channel, channel_to(channel, peer.copy if peer else 0)
-        lane.lead(None if peer is None else self._find_link(peer))
+        lane.route_to(None if peer is None else self._find_link(peer))
         if before != backlog.channel:
             lane.renew()
 

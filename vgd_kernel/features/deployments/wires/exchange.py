@@ -226,7 +226,7 @@ class Exchange:
 
         Args:
             channel: The wire's name, the same at both ends.
-            peers: The location of each receiving replica; `Wire.lead` changes it.
+            peers: The location of each receiving replica; `Wire.route_to` changes it.
             copy: The sending replica's number.
             epoch: The sending replica's epoch, which grows with every restart.
             key: The ``msg`` property that selects a receiver; empty for round-robin.
@@ -258,7 +258,7 @@ class Exchange:
             refused,
         )  # fmt: skip
         wire.grow(1 + max(inherited, default=0))
-        wire.lead(peers)
+        wire.route_to(peers)
         for lane in wire.lanes:
             lane.resume()
         return wire

@@ -47,7 +47,7 @@ RETRY_S = 1.0
 class Owner(Protocol):
     """The wire or backlog that a lane belongs to."""
 
-    def press(self, lane: Lane, *, full: bool) -> None:
+    def on_backpressure(self, lane: Lane, *, full: bool) -> None:
         """Handle the start or end of backpressure on a lane."""
 
     def lose(self, lost: Loss) -> None:
@@ -56,7 +56,7 @@ class Owner(Protocol):
     def refused(self, reason: str) -> None:
         """Handle a receiver's rejection of this sender."""
 
-    def greeted(self) -> None:
+    def on_arrow_support_changed(self) -> None:
         """Handle a change in whether a lane's receiver supports Arrow."""
 
 
@@ -82,7 +82,7 @@ class Lane:
         self.number = number
         self.log = log
         self.outlet = Outlet(bounds, "wait", log.state())
-        self.outlet.recover(*log.read_in_hand())
+        self.outlet.recover(*log.read_in_flight())
         self.owner: Owner
         self.channel = ""
         self.taken = 0
@@ -106,7 +106,7 @@ class Lane:
 
     def resume(self) -> None:
         """Report the lane's state to the receiver and the owner, after `attach`."""
-        self.owner.press(self, full=self.outlet.full)
+        self.owner.on_backpressure(self, full=self.outlet.full)
         self.renew()
         self.dispatch(Retry())
 
@@ -115,7 +115,7 @@ class Lane:
         """How long no receiver has been connected."""
         return 0.0 if self.outlet.is_open else time.monotonic() - self._open_s
 
-    def give(self, parcel: Parcel) -> None:
+    def enqueue(self, parcel: Parcel) -> None:
         """Queue a message; it is batched with all others before the loop's next iteration."""
         self.pending.append(parcel)
         if len(self.pending) == 1:
@@ -143,7 +143,7 @@ class Lane:
         self._safe_waiters.append((self.outlet.last, call))
         return True
 
-    def lead(self, link: PeerLink | None) -> None:
+    def route_to(self, link: PeerLink | None) -> None:
         """Switch to another connection."""
         if link is self._link:
             return
@@ -158,7 +158,7 @@ class Lane:
         """Close the lane. The future is done when the log is closed, or deleted if it is empty."""
         self.flush()
         self._is_closed = True
-        self.lead(None)
+        self.route_to(None)
         if self._retry is not None:
             self._retry.cancel()
         return self.log.close(self.outlet.last_sync())
@@ -168,14 +168,14 @@ class Lane:
         if self._link is not None and self._link.connected:
             self.dispatch(Connected())
 
-    def greeted(self, *, arrow: bool) -> None:
+    def set_arrow_support(self, *, arrow: bool) -> None:
         """Record whether the receiver supports Arrow; earlier parcels are repacked if needed."""
         if arrow == self.arrow:
             return
         self.arrow = arrow
         if not arrow:
             self._last_with_arrow = self.outlet.last + len(self.pending)
-        self.owner.greeted()
+        self.owner.on_arrow_support_changed()
 
     def answered(self, answer: Answer) -> None:
         """Confirm an answer to a request."""
@@ -195,7 +195,7 @@ class Lane:
             match effect:
                 case Send(batch):
                     if self._link is not None and self._link.is_to_self:
-                        self.log.note_in_hand(self.outlet.in_hand())
+                        self.log.note_in_flight(self.outlet.in_flight())
                     parcels: Sequence[Parcel] = batch.parcels
                     if batch.first <= self._last_with_arrow and not self.arrow:
                         parcels = [self._plain(parcel) for parcel in parcels]
@@ -214,7 +214,7 @@ class Lane:
                 case Sync():
                     self.log.sync(effect, self._synced)
                 case Backpressure(full):
-                    self.owner.press(self, full=full)
+                    self.owner.on_backpressure(self, full=full)
                 case Loss():
                     self.owner.lose(effect)
                 case Rejection(reason):

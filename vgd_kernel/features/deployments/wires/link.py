@@ -293,7 +293,7 @@ class PeerLink:
             lane.answered(frame)
         else:
             if isinstance(frame, Welcome):
-                lane.greeted(arrow=frame.arrow)
+                lane.set_arrow_support(arrow=frame.arrow)
             lane.dispatch(frame)
 
     def close(self) -> None:

@@ -24,7 +24,7 @@ from vgd_kernel.system.durable_log import SEGMENT_BYTES, DurableLog, Record
 
 logger = logging.getLogger(__name__)
 
-_IN_HAND = struct.Struct("<QQQ")
+_IN_FLIGHT = struct.Struct("<QQQ")
 _decode = msgspec.msgpack.Decoder(list[tuple[bytes, ...]]).decode
 
 
@@ -74,7 +74,7 @@ class MessageLog:
         self._threads = threads
         self._loop = asyncio.get_running_loop()
         self._work: Future[None] | None = None
-        self._in_hand: BinaryIO | None = None
+        self._in_flight: BinaryIO | None = None
 
     @classmethod
     def new(cls, root: Path, label: Label, bounds: Bounds, threads: Executor) -> Self:
@@ -97,17 +97,17 @@ class MessageLog:
         """Return the log's positions and size. Do not call it during a `sync`."""
         return Synced(self._log.last, self._log.released, self._log.size_bytes)
 
-    def note_in_hand(self, numbers: tuple[int, int, int]) -> None:
-        """Write `Outlet.in_hand` where it survives this process, though not a power failure."""
+    def note_in_flight(self, numbers: tuple[int, int, int]) -> None:
+        """Write `Outlet.in_flight` where it survives this process, though not a power failure."""
         with contextlib.suppress(OSError):
-            self._in_hand = self._in_hand or (self._log.folder / "in-hand").open("wb", 0)
-            self._in_hand.seek(0)
-            self._in_hand.write(_IN_HAND.pack(*numbers))
+            self._in_flight = self._in_flight or (self._log.folder / "in-hand").open("wb", 0)
+            self._in_flight.seek(0)
+            self._in_flight.write(_IN_FLIGHT.pack(*numbers))
 
-    def read_in_hand(self) -> tuple[int, ...]:
-        """Return the last `note_in_hand` of a process that did not close the log; else zeros."""
+    def read_in_flight(self) -> tuple[int, ...]:
+        """Return the last `note_in_flight` of a process that did not close the log; else zeros."""
         with contextlib.suppress(OSError, struct.error):
-            return _IN_HAND.unpack((self._log.folder / "in-hand").read_bytes())
+            return _IN_FLIGHT.unpack((self._log.folder / "in-hand").read_bytes())
         return 0, 0, 0
 
     def sync(self, sync: Sync, callback: Callable[[Synced], None]) -> None:
@@ -150,8 +150,8 @@ class MessageLog:
     def close(self, sync: Sync) -> asyncio.Future[None]:
         """Execute a final `Sync` and close the log; an empty one is deleted."""
         before = self._work
-        if self._in_hand is not None:
-            self._in_hand.close()
+        if self._in_flight is not None:
+            self._in_flight.close()
             with contextlib.suppress(OSError):
                 (self._log.folder / "in-hand").unlink()
 

@@ -214,13 +214,13 @@ class Outlet:
             return None
         return self._waiting.head(self.settled + count, self._bounds.group_bytes)
 
-    def in_hand(self) -> tuple[int, int, int]:
+    def in_flight(self) -> tuple[int, int, int]:
         """Return `settled`, the number of the last message in flight, and their crash count."""
         deaths = self._suspects[-1].deaths if self._suspects else 0
         return self.settled, self._sent.batches[-1].last if self._sent.batches else 0, deaths
 
     def recover(self, settled: int, last: int, deaths: int) -> None:
-        """Restore the `in_hand` of a crashed process that was its own receiver."""
+        """Restore the `in_flight` of a crashed process that was its own receiver."""
         self._settle(min(settled, self.last))
         if self.settled < min(last, self.last):
             self._suspect(min(last, self.last), deaths)
@@ -339,7 +339,7 @@ class Outlet:
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
         if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
-            self._suspect(*self.in_hand()[1:])
+            self._suspect(*self.in_flight()[1:])
         self._life, self._left = welcome.life, False
         self._rewind(taken)
 

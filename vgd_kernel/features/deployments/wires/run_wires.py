@@ -1,7 +1,7 @@
 """Connects a run to the wires that carry its messages to and from other workers.
 
     wires = RunWires(exchange, "plant", epoch=3)
-    wires.lead(crossing, [Peer(…)])           # for each that begins here; again when it is moved
+    wires.route_to(crossing, [Peer(…)])       # for each that begins here; again when it is moved
     run = await start(document, registry, replace(
         options, services=wires.beside(services), prepare=wires.prepare))
     wires.take(crossing)                      # for each that ends here
@@ -74,7 +74,7 @@ class _End:
 
 @dataclass(frozen=True, slots=True)
 class _Destination:
-    """The destination of a crossing that begins here; see `RunWires.lead`."""
+    """The destination of a crossing that begins here; see `RunWires.route_to`."""
 
     peers: Sequence[Peer | None] = ()
     key: str = ""
@@ -102,7 +102,7 @@ class RunWires:
         self._destinations: dict[str, _Destination] = {}
         self._losses: dict[str, tuple[float, str]] = {}  # by crossing: when last, and why
         self._wires: dict[str, Wire] = {}
-        self._aims: dict[str, tuple[int, str]] = {}
+        self._canary_slots: dict[str, tuple[int, str]] = {}
         self._shifts: dict[str, tuple[Shift, Receiver]] = {}
         self._taken_before = 0  # by wires that were cut
         self._receivers: dict[str, _End] = {}
@@ -123,7 +123,7 @@ class RunWires:
 
     # out
 
-    def lead(
+    def route_to(
         self,
         crossing: Crossing,
         peers: Sequence[Peer | None],
@@ -135,7 +135,7 @@ class RunWires:
         """Set the destination of a crossing that begins here; call it again on any change.
 
         Args:
-            peers: The location of each receiving replica; see `Wire.lead`.
+            peers: The location of each receiving replica; see `Wire.route_to`.
             key: The ``msg`` property that selects a replica (`Placement.partition_key`).
             created: When the deployment was created; a later one of its name gets no old messages.
             backlog_epoch: See `Exchange.connect`.
@@ -145,7 +145,7 @@ class RunWires:
             peers, key, crossing.looped, about, backlog_epoch
         )
         if crossing.id in self._wires:
-            self._wires[crossing.id].lead(peers)
+            self._wires[crossing.id].route_to(peers)
 
     def wire(self, id: str, error: OnError) -> Wire:
         """Return the wire of a crossing, for the hidden node that represents it."""
@@ -153,7 +153,7 @@ class RunWires:
         if wire is None:
             target = self._destinations.get(id, _Destination())
             load = self._run.load(id)
-            if id not in self._aims:  # a sink on another worker may rely on the IDs
+            if id not in self._canary_slots:  # a sink on another worker may rely on the IDs
                 self._run.custody.use_stable_ids()
             ease: list[Callable[[], None]] = []
 
@@ -201,11 +201,11 @@ class RunWires:
             )
         return wire
 
-    def aim(self, id: str, slots: int, key: str) -> None:
+    def set_canary_slots(self, id: str, slots: int, key: str) -> None:
         """Set the number of slots for the canary behind a crossing."""
-        self._aims[id] = slots, key
+        self._canary_slots[id] = slots, key
         if id in self._shifts:
-            self._shifts[id][0].aim(slots, key)
+            self._shifts[id][0].set_canary_slots(slots, key)
 
     def shift(self, id: str, keep: Send, error: OnError) -> Shift:
         """Return the shift of a crossing to a canary, for the hidden node that represents it."""
@@ -224,7 +224,7 @@ class RunWires:
         shift = Shift(self.wire(id, error), keep, handle, self._run.load(id).press)
         channel = channel_to(self._channel(id), RECALLED + self._copy)
         self._shifts[id] = shift, self._exchange.receive(channel, take_back)
-        shift.aim(*self._aims.get(id, (0, "")))
+        shift.set_canary_slots(*self._canary_slots.get(id, (0, "")))
         return shift
 
     def _end_shift(self, id: str) -> None:

@@ -46,7 +46,7 @@ class _LocalSide:
         self._first = 0  # number of the oldest batch
         self._handled: set[int] = set()
 
-    def give(self, msg: Message) -> None:
+    def enqueue(self, msg: Message) -> None:
         self._messages.append(msg)
         if len(self._messages) == 1:
             self._call_soon(self.flush)
@@ -103,21 +103,21 @@ class Shift:
         self._ease: Call | None = None
         self._key: Callable[[Message], Any] | None = None
         self._turn = 0
-        self._slots = self._aim = 0
+        self._slots = self._target_slots = 0
         self._moving = range(0)
         self._held: list[Message] = []
         self._waiters: list[Call] = []
 
-    def aim(self, slots: int, key: str) -> None:
+    def set_canary_slots(self, slots: int, key: str) -> None:
         """Set the canary's target number of slots; they move as soon as they can."""
-        self._key, self._aim = getter(key) if key else None, slots
+        self._key, self._target_slots = getter(key) if key else None, slots
         self._move()
 
     def send(self, msg: Message) -> None:
         """Route a message to the side that has its slot."""
         if self._key is None:  # no order is promised, so nothing is held
             self._turn = (self._turn + _STRIDE) % SLOTS
-            self._give(msg, self._turn < self._aim)
+            self._enqueue(msg, self._turn < self._target_slots)
             return
         try:
             value = to_text(self._key(msg))
@@ -125,33 +125,33 @@ class Shift:
             value = "undefined"
         slot = zlib.crc32(value.encode("utf-8", "replace")) % SLOTS
         if slot not in self._moving:
-            self._give(msg, slot < self._slots)
+            self._enqueue(msg, slot < self._slots)
             return
         self._held.append(msg)
         if len(self._held) > MAX_HELD and self._ease is None:
             self._ease = self._press()
 
-    def _give(self, msg: Message, is_for_canary: bool) -> None:
+    def _enqueue(self, msg: Message, is_for_canary: bool) -> None:
         if is_for_canary:
             try:
                 self._wire.send(msg)
                 return
             except MessageError:  # an unserializable message is handled here
                 pass
-        self._local.give(msg)
+        self._local.enqueue(msg)
 
     def _move(self) -> None:
-        if self._moving or self._slots == self._aim:
+        if self._moving or self._slots == self._target_slots:
             return
-        self._moving = range(*sorted((self._slots, self._aim)))
-        giver = self._local if self._aim > self._slots else self._wire
+        self._moving = range(*sorted((self._slots, self._target_slots)))
+        giver = self._local if self._target_slots > self._slots else self._wire
         if not giver.when_settled(self._arrive):
             self._arrive()
 
     def _arrive(self) -> None:
         """Complete a move toward the current target, once no moving slot has a message left."""
         if self._moving:
-            self._slots = min(max(self._aim, self._moving.start), self._moving.stop)
+            self._slots = min(max(self._target_slots, self._moving.start), self._moving.stop)
             self._release()
             self._move()
 
@@ -176,7 +176,7 @@ class Shift:
 
     def flush(self) -> None:
         """Send all held messages to the side that had their slot, because the node is stopping."""
-        self._aim = self._slots
+        self._target_slots = self._slots
         self._release()
         self._local.flush()
 

@@ -88,18 +88,18 @@ class Wire:
         """
         parcel = self._pack(msg)
         lane = self._only
-        if lane is not None:  # `Lane.give`, inlined: this is called for each message
+        if lane is not None:  # `Lane.enqueue`, inlined: this is called for each message
             lane.pending.append(parcel)
             if len(lane.pending) == 1:
                 lane.call_soon(lane.flush)
         elif self._to_all:
             for lane in self.lanes[: len(self._copies)]:
-                lane.give(parcel)
+                lane.enqueue(parcel)
         elif self._key is None:
-            next(self._turn).give(parcel)
+            next(self._turn).enqueue(parcel)
         else:
             value = to_text(self._key(msg)).encode("utf-8", "replace")
-            self.lanes[zlib.crc32(value) % len(self._copies)].give(parcel)
+            self.lanes[zlib.crc32(value) % len(self._copies)].enqueue(parcel)
 
     def renew(self, epoch: int) -> None:
         """Switch to another epoch, and notify the receivers."""
@@ -111,7 +111,7 @@ class Wire:
         """Return the replica of the receiving part that a lane leads to."""
         return self._copies[index % len(self._copies)]
 
-    def lead(self, peers: Sequence[Peer | None]) -> None:
+    def route_to(self, peers: Sequence[Peer | None]) -> None:
         """Set the location of each receiving replica; unacknowledged messages are resent there.
 
         Messages for a replica without a location (None) wait, as all do if ``peers`` is empty.
@@ -122,9 +122,9 @@ class Wire:
         self.grow(len(links))
         self._only = self.lanes[0] if len(links) == 1 else None
         self._turn = itertools.cycle(self.lanes[: len(links)])
-        self.greeted()
+        self.on_arrow_support_changed()
         for index, lane in enumerate(self.lanes):
-            lane.lead(links[index % len(links)])
+            lane.route_to(links[index % len(links)])
             if index < len(before) and before[index] != self.copy_at(index):
                 lane.renew()  # another replica, perhaps on the same worker
 
@@ -133,7 +133,7 @@ class Wire:
         while len(self.lanes) < count:
             self.lanes.append(self._add_lane(self, len(self.lanes)))
 
-    def greeted(self) -> None:
+    def on_arrow_support_changed(self) -> None:
         """Choose the encoding that all receivers support."""
         self._pack = self._packer(all(lane.arrow for lane in self.lanes))
 
@@ -145,7 +145,7 @@ class Wire:
         """Call back once all messages so far are on disk or settled; False if they already are."""
         return when_all((lane.when_safe for lane in self.lanes), call)
 
-    def press(self, lane: Lane, *, full: bool) -> None:
+    def on_backpressure(self, lane: Lane, *, full: bool) -> None:
         """Handle the start or end of backpressure on a lane."""
         before = self.full
         (self._full.add if full else self._full.discard)(lane)
@@ -158,4 +158,4 @@ class Wire:
             if lane.owner is self:
                 lane.flush()
                 self._drop_lane(lane)
-            self.press(lane, full=False)
+            self.on_backpressure(lane, full=False)

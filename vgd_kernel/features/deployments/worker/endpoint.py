@@ -306,7 +306,7 @@ class Endpoint:
                 await await_delivery(lambda: waiting_messages(request["of"]), request["limit_s"])
                 return self.outboxes()
             case "cluster":
-                return self._membership.belong(str(request["cluster"]))
+                return self._membership.join_cluster(str(request["cluster"]))
             case "mesh":
                 return self._membership.report()
             case "relay":
@@ -387,7 +387,7 @@ class Endpoint:
     async def _trust(self, identity: Identity, request: dict[str, Any]) -> None:
         """Apply a new certificate or revocation list; shut down if this worker is revoked."""
         if request.get("barred"):
-            await self._host.bar(request["barred"])
+            await self._host.block_workers(request["barred"])
         identity.take(
             certificate=request.get("certificate", "").encode(),
             revoked=request.get("revoked", "").encode(),
@@ -462,7 +462,7 @@ async def manage_backlogs(exchange: Exchange | None, request: Mapping[str, Any])
     backlogs = exchange.backlogs
     adopted = backlogs.adopted
     for name, (channel, peers) in request.get("routes", {}).items():
-        backlogs.lead(name, channel, peers_of(peers))
+        backlogs.route_to(name, channel, peers_of(peers))
     for name, upto in request.get("stored", {}).items():
         if name in adopted:
             adopted[name].remove(upto)

@@ -377,7 +377,7 @@ class FlowHost:
             self.http.forget(name)
         logger.info("stopped %s, epoch %d", name, flow.order.epoch)
 
-    async def bar(self, keys: Iterable[str]) -> None:
+    async def block_workers(self, keys: Iterable[str]) -> None:
         """Block the workers with these keys, and drop their connections."""
         self._barred.update(keys)
         if self.exchange is not None:

@@ -110,7 +110,7 @@ class HostedFlow:
         services = options.services
         if hosted.wires is not None:
             services = hosted.wires.wires.beside(services)
-            hosted.wires.lead(order.wiring)
+            hosted.wires.apply_wiring(order.wiring)
         try:
             hosted.run = await start(
                 hosted.document,
@@ -144,7 +144,7 @@ class HostedFlow:
 
     def wire(self, wiring: Mapping[str, Any]) -> None:
         if self.wires is not None:
-            self.wires.lead(wiring)
+            self.wires.apply_wiring(wiring)
             self.wires.take(wiring, self.run)
         # a wiring without ``out`` entries leaves the previous ones unchanged
         merged = {**wiring, "out": wiring["out"] or self.order.wiring["out"]}
@@ -170,7 +170,7 @@ class HostedFlow:
         document = FlowDocument(order.flow)
         if self.wires is not None:
             self.wires.wires.renew(order.epoch)
-            self.wires.lead(order.wiring)
+            self.wires.apply_wiring(order.wiring)
         self._end_counters(is_reset=False)  # those of removed nodes are gone afterward
         try:
             await self.run.deploy(document, kind, strict=order.strict)

@@ -38,11 +38,11 @@ class HostedWires:
         self.senders: Mapping[str, str] = {}
         self._taken: dict[str, Crossing] = {}
 
-    def lead(self, wiring: Mapping[str, Any]) -> None:
+    def apply_wiring(self, wiring: Mapping[str, Any]) -> None:
         """Set up the outgoing wires. Call it before the nodes that use them start."""
         self.senders = wiring["senders"]
         for out in wiring["out"]:
-            self.wires.lead(
+            self.wires.route_to(
                 crossing_of(out["crossing"]),
                 peers_of(out["peers"]),
                 key=out["key"],
@@ -50,7 +50,7 @@ class HostedWires:
                 backlog_epoch=out.get("backlog_epoch", 0),
             )
             if "slots" in out:
-                self.wires.aim(out["crossing"]["id"], out["slots"], out["key"])
+                self.wires.set_canary_slots(out["crossing"]["id"], out["slots"], out["key"])
 
     def take(self, wiring: Mapping[str, Any], run: Run) -> None:
         """Start receiving on the incoming wires. Call it after the nodes have started."""

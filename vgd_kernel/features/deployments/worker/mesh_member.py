@@ -62,7 +62,7 @@ class WorkerMesh:
         if mesh is None:
             return
         if self._record is not None and self._record.cluster != cluster:
-            mesh.belong(self._record.cluster)  # a server has set it meanwhile
+            mesh.join_cluster(self._record.cluster)  # a server has set it meanwhile
         from vgd_kernel.features.deployments.mesh.roster import id_of
 
         async def show_card(*_: object) -> dict[str, Any]:
@@ -75,12 +75,12 @@ class WorkerMesh:
             mesh.scout.partners = lambda: [id_of(peer.public_key) for peer in exchange.links]
             exchange.use_detours(mesh.detour)
 
-    def belong(self, cluster: str) -> None:
+    def join_cluster(self, cluster: str) -> None:
         """Commit to the cluster of the server that has linked this worker."""
         if self._record is not None:
             self._record.note(cluster)
         if self.mesh is not None:
-            self.mesh.belong(cluster)
+            self.mesh.join_cluster(cluster)
 
     def _follow(self, mesh: Mesh) -> None:
         leader = mesh.leader()
