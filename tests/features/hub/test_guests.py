@@ -54,9 +54,9 @@ def test_a_report_is_all_that_its_reader_gets():
 
 
 def test_a_request_is_about_what_its_path_names():
-    assert ROUTES.thing_of("POST", "deployments/line%201/stop") == ("deployment", "line 1")
-    assert ROUTES.thing_of("PUT", "flows/plant/pumps.json") == ("flow", "plant/pumps.json")
-    assert ROUTES.thing_of("GET", "jobs/form") is None
+    assert ROUTES.addressed_item("POST", "deployments/line%201/stop") == ("deployment", "line 1")
+    assert ROUTES.addressed_item("PUT", "flows/plant/pumps.json") == ("flow", "plant/pumps.json")
+    assert ROUTES.addressed_item("GET", "jobs/form") is None
 
 
 def test_a_route_without_a_known_share_is_closed():

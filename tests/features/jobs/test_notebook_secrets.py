@@ -127,7 +127,7 @@ async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
     trigger = {"kind": "topic", "topic": "keys", "parameter": "db_password"}
     async with run_platform(tmp_path) as platform:
         made = await platform[Schedule].create({"target": target, "trigger": trigger})
-        await platform[Schedule].happened("keys", "Zq7-event")
+        await platform[Schedule].trigger_topic("keys", "Zq7-event")
         (run,) = await platform[Schedule].runs(made.id)
         assert "Zq7" not in str(run)
         assert platform.secrets.with_variables(run.parameters) == {"db_password": "Zq7-event"}

@@ -68,7 +68,7 @@ async def test_a_mail_is_sent_with_the_usual_headers(store):
         url = f"smtp://127.0.0.1:{server.sockets[0].getsockname()[1]}"
         settings = ScheduleSettings(mail_server=url, mail_sender="vgd@plant")
         put(store, "mailto:ops@plant.example")
-        await Notifier(store[NoticeTable], settings, nobody).look()
+        await Notifier(store[NoticeTable], settings, nobody).send_pending()
         await untold(store)
     assert "Subject: The job daily failed\r\n" in got
     headers = {line.partition(":")[0] for line in got[: got.index("\r\n")]}
@@ -88,7 +88,7 @@ async def test_a_web_server_gets_json(store):
     app.router.add_post("/hook", take)
     async with TestServer(app) as server:
         put(store, str(server.make_url("/hook")))
-        await Notifier(store[NoticeTable], ScheduleSettings(), nobody).look()
+        await Notifier(store[NoticeTable], ScheduleSettings(), nobody).send_pending()
         await untold(store)
     assert (got[0]["subject"], got[0]["run"]["id"]) == ("The job daily failed", "r")
 
@@ -97,7 +97,7 @@ async def test_who_cannot_be_told_is_named_in_the_log_after_the_last_try(store, 
     notifier = Notifier(store[NoticeTable], ScheduleSettings(), nobody, waits_s=(0, 0))
     put(store, f"http://127.0.0.1:{closed_port()}/", "flow:plant/alarm", "mailto:a@b", "log")
     with caplog.at_level(logging.INFO):
-        await notifier.look()
+        await notifier.send_pending()
         await untold(store)
     told = caplog.text
     assert f"http://127.0.0.1:{closed_port()}/ was not notified" in told
@@ -120,7 +120,7 @@ async def test_a_failure_that_waits_for_its_next_attempt_precedes_the_recovery(s
     for on in ("failure", "recovery"):
         notice = Notice(to="flow:plant/alarm", on=on, name="daily", run=RUN)
         store[RunTable].end(RUN, Keep(), notices=[notice])
-        await notifier.look()
+        await notifier.send_pending()
         await until(lambda: topics)
     await untold(store)
     assert topics == ["failure", "failure", "recovery"]
@@ -134,8 +134,8 @@ async def test_what_was_not_told_when_the_server_stopped_is_told_by_the_next_one
 
     first = Notifier(store[NoticeTable], ScheduleSettings(), nobody, waits_s=(0, 3600))
     put(store, "flow:plant/alarm")
-    await first.look()
+    await first.send_pending()
     await first.close()
-    await Notifier(store[NoticeTable], ScheduleSettings(), send).look()
+    await Notifier(store[NoticeTable], ScheduleSettings(), send).send_pending()
     await untold(store)
     assert [(name, node) for name, node, _ in told] == [("plant", "alarm")]

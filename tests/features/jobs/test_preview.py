@@ -3,7 +3,7 @@
 from datetime import UTC, datetime
 
 from vgd_kernel.features.jobs.model import Job
-from vgd_kernel.features.jobs.preview import MAX_PER_DAY, coming, preview
+from vgd_kernel.features.jobs.preview import MAX_PER_DAY, preview, scheduled_runs
 from vgd_kernel.features.jobs.validation import JobValidator
 
 NOW = datetime(2026, 12, 17, 12, 0, tzinfo=UTC).timestamp()
@@ -27,6 +27,6 @@ def test_a_job_that_runs_all_the_time_leaves_room_for_the_other_days_of_a_calend
     job = Job.model_validate(
         {"id": "a", "created": NOW, "target": "a", "trigger": {"kind": "cron", "cron": "* * * * *"}}
     )
-    found = coming([job], NOW, NOW + 3 * DAY_S)
+    found = scheduled_runs([job], NOW, NOW + 3 * DAY_S)
     days = [int((due - NOW) // DAY_S) for _, due in found]
     assert [days.count(day) for day in range(3)] == [MAX_PER_DAY] * 3

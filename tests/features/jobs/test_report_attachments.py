@@ -80,7 +80,7 @@ async def test_a_success_is_mailed_with_owner_hub_link_and_report(root):
             space_name="@plant",
         )
         notifier = Notifier(store[NoticeTable], settings, None, root)
-        await notifier.look()
+        await notifier.send_pending()
         await asyncio.gather(*notifier._tasks.values())
         await asyncio.gather(
             *(each._handler_coroutine for each in sessions), return_exceptions=True

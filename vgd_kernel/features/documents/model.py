@@ -144,7 +144,7 @@ class Store(Protocol):
     def remove(self, collection: str, sources: Sequence[str]) -> int:
         """Remove sources; return how many there were."""
 
-    def namesakes(self, collection: str, source: str) -> list[str]:
+    def same_name_uploads(self, collection: str, source: str) -> list[str]:
         """Return the uploads in any folder that have the same file name as ``source``."""
 
     def files(self, collection: str, folder: str) -> list[str]:

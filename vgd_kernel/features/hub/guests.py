@@ -49,7 +49,7 @@ class GuestRoutes:
         """Return whether a request comes from the job form."""
         return f"{method} {path}" in self._forms
 
-    def thing_of(self, method: str, path: str) -> Thing | None:
+    def addressed_item(self, method: str, path: str) -> Thing | None:
         """Return the shareable item that a request addresses, or None."""
         request = f"{method} {path}"
         if request in self._forms or request in self._open:
@@ -63,7 +63,7 @@ class GuestRoutes:
         """Return the permissions for a guest's request; an empty set rejects it."""
         if grants and (permission := self._open.get(f"{method} {path}")):
             return frozenset({permission})
-        thing = self.thing_of(method, path)
+        thing = self.addressed_item(method, path)
         return frozenset() if thing is None else grants.get(thing, frozenset())
 
 

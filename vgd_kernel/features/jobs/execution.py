@@ -326,7 +326,7 @@ class Execution:
             for other, each in following:
                 self.add(other, [each])
             if pending:
-                await self._notifier.look()
+                await self._notifier.send_pending()
             await asyncio.to_thread(self._launcher.remove, dropped)
             await asyncio.to_thread(trim_histories, self._launcher.root, job, self._store[RunTable])
         ended = self._ends.pop(run.id, None)

@@ -48,7 +48,7 @@ class Notifier:
         self._tasks: dict[int, asyncio.Task[None]] = {}
         self._pending: dict[int, tuple[Notice, asyncio.Event]] = {}
 
-    async def look(self) -> None:
+    async def send_pending(self) -> None:
         """Start sending the notifications that are new in the store."""
         for number, notice in (await asyncio.to_thread(self._table.all)).items():
             if number not in self._tasks:

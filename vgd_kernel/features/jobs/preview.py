@@ -120,7 +120,7 @@ def _cron_in_words(text: str) -> str:
     return words[:1].lower() + words[1:] + (f" in {year}" if year != "*" else "")
 
 
-def coming(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, float]]:
+def scheduled_runs(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, float]]:
     """Return the job id and due time of each scheduled run of unpaused jobs in ``[begin, end)``."""
     runs: list[tuple[str, float]] = []
     for job in jobs:
@@ -141,7 +141,7 @@ def coming(jobs: Iterable[Job], begin: float, end: float) -> list[tuple[str, flo
 
 
 def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
-    """Count the scheduled runs in a time range; see `coming`."""
+    """Count the scheduled runs in a time range; see `scheduled_runs`."""
     count = 0
     for job in jobs:
         with suppress(CronError):  # the zones of this machine have changed
@@ -182,10 +182,10 @@ class Calendar:
         runs = await asyncio.to_thread(self._store[RunTable].between, begin, end, most=MAX_RUNS)
         return [self._now(run) for run in runs]
 
-    async def coming(self, begin: float, end: float) -> list[tuple[str, float]]:
+    async def scheduled_runs(self, begin: float, end: float) -> list[tuple[str, float]]:
         """Return the scheduled runs in a time range as pairs of job id and due time."""
         jobs = await asyncio.to_thread(self._jobs)
-        return await asyncio.to_thread(coming, jobs, max(begin, self._clock()), end)
+        return await asyncio.to_thread(scheduled_runs, jobs, max(begin, self._clock()), end)
 
     async def days(self, bounds: Sequence[float]) -> list[dict[str, int]]:
         """Count the runs between consecutive ``bounds`` (ascending epoch seconds).

@@ -129,7 +129,7 @@ class Schedule:
     async def start(self) -> None:
         """Recover the runs that a stopped server left, and start the triggers."""
         await asyncio.to_thread(self.approvals.adopt)
-        await self._notifier.look()
+        await self._notifier.send_pending()
         await self._execution.recover()
         await self._due.start()
         await self._files.start()
@@ -418,9 +418,9 @@ class Schedule:
                 return due_text(job, value if is_epoch else read_time(job, text, field="due_time"))
         return due_text(job, origin.scheduled if origin else self._clock())
 
-    async def happened(self, topic: str, value: Any) -> list[JobRun]:
+    async def trigger_topic(self, topic: str, value: Any) -> list[JobRun]:
         """Run the jobs that wait for a message on a topic, and return the runs."""
-        return await self._topics.happened(topic, value)
+        return await self._topics.trigger_topic(topic, value)
 
     async def _check_waiting(self, job: Job, within: str) -> None:
         """Refuse to run a job from within its own run, directly or through other jobs."""

@@ -81,7 +81,7 @@ class Topics:
             await self._client.close()
         await asyncio.gather(*self._working, return_exceptions=True)
 
-    async def happened(
+    async def trigger_topic(
         self, topic: str, value: Any, message: MqttMessage | None = None
     ) -> list[JobRun]:
         """Run the jobs whose filter matches a topic, and return the runs.
@@ -132,7 +132,7 @@ class Topics:
         if message.retain:
             return  # the broker resends a retained message on every connection
         task = asyncio.get_running_loop().create_task(
-            self.happened(message.topic, read_payload(message.payload), message)
+            self.trigger_topic(message.topic, read_payload(message.payload), message)
         )
         self._current = task
         self._working.add(task)

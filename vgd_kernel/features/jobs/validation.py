@@ -30,7 +30,7 @@ from vgd_kernel.features.jobs.notebook_secrets import (
     revealed,
     with_references,
 )
-from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
+from vgd_kernel.features.jobs.running.cache import has_dated_file_names, reads_due_time
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.kernels import check_kernel, kernel_of
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
@@ -239,7 +239,7 @@ class JobValidator:
         else:  # its steps are not searched
             has_steps = any(entry["type"] in ("notebook", "job") for entry in read_flow(path))
             has_variable = DUE_TIME_VARIABLE in path.read_text(encoding="utf-8")
-            is_read = has_steps or has_variable or dates_files(path)
+            is_read = has_steps or has_variable or has_dated_file_names(path)
         warning = (
             f"The job has no parameter for the due time, and {path.name} does not mention "
             f"{DUE_TIME_VARIABLE}, so every run may compute the same result."

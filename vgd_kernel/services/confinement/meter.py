@@ -50,7 +50,7 @@ class Meter:
         self._since_s = self._looked_s = time.monotonic()
         self._cpu_before_s = 0.0
 
-    def look(self, job: int, *, is_loading: bool, has_sent: bool) -> SandboxError | None:
+    def check_limits(self, job: int, *, is_loading: bool, has_sent: bool) -> SandboxError | None:
         """Return the error to kill the worker with, if it exceeded a limit.
 
         Args:

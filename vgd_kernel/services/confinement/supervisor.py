@@ -236,7 +236,7 @@ class Supervisor:
         if not job and self._is_idle:
             self._inlet.used_bytes = 0
         self._schedule_check(BUSY_CHECK_S if job else IDLE_CHECK_S)
-        verdict = self._meter.look(job, is_loading=not self._is_open, has_sent=has_sent)
+        verdict = self._meter.check_limits(job, is_loading=not self._is_open, has_sent=has_sent)
         if verdict is not None:
             self._kill(verdict)
 

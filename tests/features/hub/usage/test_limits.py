@@ -52,18 +52,18 @@ def test_a_space_over_its_memory_loses_its_largest_flow_and_gets_time_to_recover
     small = Use("deployment", "pump", memory=0.2 * GB, is_active=True)
     large = Use("job", "train", memory=1.3 * GB, is_active=True)
     judge = LimitPolicy()
-    (ruling,) = judge.look(space, [small, large], 0)
+    (ruling,) = judge.evaluate(space, [small, large], 0)
     assert ruling.flow is large
     assert "the space ada uses 1.5 GB of memory, and its limit is 1 GB" in ruling.text
     assert "vgd limit set --memory" in ruling.text
-    assert judge.look(space, [small], 1) == []
-    assert [each.flow for each in judge.look(space, [small], SETTLING_S)] == [small]
+    assert judge.evaluate(space, [small], 1) == []
+    assert [each.flow for each in judge.evaluate(space, [small], SETTLING_S)] == [small]
 
 
 def test_a_full_disk_ends_runs_at_once_and_deployments_only_well_over_it():
     flows = [Use("job", "train", is_active=True), Use("deployment", "pump", is_active=True)]
     ended = [
-        [ruling.flow.name for ruling in LimitPolicy().look(space, flows, 0)]
+        [ruling.flow.name for ruling in LimitPolicy().evaluate(space, flows, 0)]
         for space in (Use("space", "", Limits(disk="1GB"), disk=n * GB) for n in (1, 1.1, 1.3))
     ]
     assert ended == [[], ["train"], ["train", "pump"]]
@@ -74,7 +74,7 @@ def test_a_deployment_that_cannot_be_slowed_is_stopped_only_when_it_stays_too_bu
 
     def look(cpu, now_s):
         pump = Use("deployment", "pump", Limits(cpu=0.5), cpu=cpu, is_active=True)
-        return [ruling.resource for ruling in judge.look(Use("space", ""), [pump], now_s)]
+        return [ruling.resource for ruling in judge.evaluate(Use("space", ""), [pump], now_s)]
 
     looks = [look(1, 0), look(0.5, 20), look(1, 21), look(1, BUSY_S), look(1, 21 + BUSY_S)]
     assert looks == [[], [], [], [], ["cpu"]]

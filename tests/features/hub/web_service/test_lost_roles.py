@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.features.hub.web_service.lost_roles import WorkOwners, rule
+from vgd_kernel.features.hub.web_service.lost_roles import WorkOwners, decide_stops
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.rights import ROLES
 
@@ -19,7 +19,7 @@ USERS = {
 def test_jobs_run_for_members_with_the_right_and_for_administrators():
     work = WorkOwners("spaces", frozenset({*USERS, "spaces", "unknown"}), {})
     may = {"ada": True, "mia": True, "ben": False, "kim": False, "sam": False}
-    assert rule("@plant", work, USERS).may_run_jobs == may
+    assert decide_stops("@plant", work, USERS).may_run_jobs == may
 
 
 @pytest.mark.parametrize(
@@ -37,9 +37,11 @@ def test_jobs_run_for_members_with_the_right_and_for_administrators():
 )
 def test_a_deployment_runs_in_the_name_of_the_last_person_who_deployed_it(deployers, stopped_for):
     work = WorkOwners("spaces", frozenset(), {"pump": deployers})
-    assert rule("@plant", work, USERS).to_stop.get("pump") == stopped_for
+    assert decide_stops("@plant", work, USERS).to_stop.get("pump") == stopped_for
 
 
 def test_what_the_notebooks_of_a_persons_space_have_made_is_that_persons():
-    ruling = rule("ben", WorkOwners("spaces", frozenset({"spaces"}), {"pump": ("spaces",)}), USERS)
+    ruling = decide_stops(
+        "ben", WorkOwners("spaces", frozenset({"spaces"}), {"pump": ("spaces",)}), USERS
+    )
     assert (ruling.may_run_jobs, ruling.to_stop) == ({"spaces": False}, {"pump": "ben"})

@@ -78,7 +78,7 @@ async def test_one_request_tells_of_all_users_and_one_of_all_groups():
     users = [f"user{number}" for number in range(150)]
     hub = HubApi(users=users, groups=["plant"], scopes=SCOPES)
     async with hub.owners() as owners:
-        assert await owners.left([*users, "@plant", "@shared"]) == []
+        assert await owners.removed_spaces([*users, "@plant", "@shared"]) == []
     assert hub.asked == {"users": 1, "groups": 1}
 
 
@@ -86,14 +86,17 @@ async def test_who_is_not_on_the_first_page_is_asked_for():
     users = [f"user{number}" for number in range(PAGE + 1)]
     hub = HubApi(users=users, groups=[], scopes=SCOPES)
     async with hub.owners() as owners:
-        assert await owners.left(["user0", f"user{PAGE}", "sam", "@gone"]) == ["sam", "@gone"]
+        assert await owners.removed_spaces(["user0", f"user{PAGE}", "sam", "@gone"]) == [
+            "sam",
+            "@gone",
+        ]
     assert hub.asked["users/"] == 2
 
 
 async def test_a_service_that_may_not_read_names_takes_nobody_for_gone():
     hub = HubApi(users=["ada"], groups=[], scopes=())
     async with hub.owners() as owners:
-        assert await owners.left(["ada", "@plant"]) == []
+        assert await owners.removed_spaces(["ada", "@plant"]) == []
 
 
 async def test_the_token_for_a_dask_gateway_is_renewed_before_it_expires(monkeypatch):

@@ -70,7 +70,7 @@ class Service:
     async def place(self, _):
         return self._place
 
-    async def left(self, names):
+    async def removed_spaces(self, names):
         return sorted(set(names) - self.names)
 
     async def ask(self, who, request, body=None, *, expect=200, space="ada"):

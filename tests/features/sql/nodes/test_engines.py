@@ -17,7 +17,7 @@ from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.engine.state.custody import Custody
-from vgd_kernel.features.jobs.run_history.retry import _blames_data
+from vgd_kernel.features.jobs.run_history.retry import _is_data_error
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql import sqlite
 from vgd_kernel.features.sql.effects import effects_of, session_part
@@ -849,8 +849,8 @@ def test_each_refused_value_lets_a_retry_read_its_file_again(desk):
     desk.rows(f"CREATE TABLE @_x ({columns})")
     for cells in ([(1, 1), (1, 2)], [(1, None), (2, 1)], [(1, 9)], [(1, 2**40)]):
         frame = pd.DataFrame(cells, columns=["k", "n"])
-        assert _blames_data({"text": outcome(desk, "", frame, table=f"{desk.table}_x")})
-    assert not _blames_data({"text": outcome(desk, "SELECT * FROM absent")})
+        assert _is_data_error({"text": outcome(desk, "", frame, table=f"{desk.table}_x")})
+    assert not _is_data_error({"text": outcome(desk, "SELECT * FROM absent")})
 
 
 @pytest.mark.parametrize("shape", [list, pd.DataFrame])

@@ -89,7 +89,7 @@ class McpTool(CallingNode):
                 raise FlowError(f"The MCP server has no tool {own!r}. Choose one from its list.")
             return [server.as_tool(listed, calling.caller, fixed({}), for_agents)]
 
-        async def look() -> None:
+        async def refresh_tools() -> None:
             try:
                 is_gone = own not in await server.listed()
             except CallFailedError as error:
@@ -100,6 +100,6 @@ class McpTool(CallingNode):
 
         ctx.share(SimpleNamespace(tools=tools))
         if own:
-            ctx.spawn(look(), source=True)
-            ctx.on_close(server.link.watch(lambda: ctx.spawn(look(), source=True)))
+            ctx.spawn(refresh_tools(), source=True)
+            ctx.on_close(server.link.watch(lambda: ctx.spawn(refresh_tools(), source=True)))
         return calling.receive

@@ -275,6 +275,6 @@ def earlier_uploads(store: Store, collection: str, sources: Iterable[str]) -> di
         f'remove it, send "{other}" in msg.remove.'
         for source in sources
         if "/" in source
-        for other in store.namesakes(collection, source)
+        for other in store.same_name_uploads(collection, source)
         if "/" not in other
     }

@@ -31,7 +31,7 @@ _lock = threading.Lock()
 _cache: dict[bytes, tuple[list[Line], int]] = {}
 
 
-def obstacle(reading: ReadContext) -> str:
+def unavailable_reason(reading: ReadContext) -> str:
     """Return the instructions for enabling OCR; empty if it can run."""
     if not reading.ocr:
         return "Run OCR on scanned files and images by setting OCR to auto"
@@ -114,7 +114,7 @@ def read_image(data: bytes, reading: ReadContext) -> list[Document]:
     """
     from PIL import Image, ImageSequence
 
-    if remedy := obstacle(reading):
+    if remedy := unavailable_reason(reading):
         raise ValueError(f"it is an image. {remedy}")
     documents = []
     with Image.open(io.BytesIO(data), formats=_FORMATS) as image:
@@ -138,7 +138,7 @@ def picture_text(data: bytes, name: str, reading: ReadContext) -> str:
         with Image.open(io.BytesIO(data), formats=_FORMATS) as image:
             if image.width * image.height < MIN_PIXELS:
                 return ""
-            if not (remedy := obstacle(reading)):
+            if not (remedy := unavailable_reason(reading)):
                 return _text(image, f"picture {name}", reading)
             reading.gaps.append(f"its images were not read. {remedy}")
     except (OSError, SyntaxError, ValueError, Image.DecompressionBombError):

@@ -96,7 +96,7 @@ def read_pdf(data: bytes, reading: ReadContext) -> list[Document]:
 
 
 def _pages(pdf: Any, count: int, files: list[Any], reading: ReadContext) -> list[Document]:
-    layout, remedy = Layout(), ocr.obstacle(reading)
+    layout, remedy = Layout(), ocr.unavailable_reason(reading)
     gaps: dict[str, list[int]] = defaultdict(list)
     texts, places = [], []
     for number in range(1, count + 1):

@@ -231,7 +231,7 @@ class SqliteStore:
                 removed += connection.changes() > 0
         return removed
 
-    def namesakes(self, collection: str, source: str) -> list[str]:
+    def same_name_uploads(self, collection: str, source: str) -> list[str]:
         """Return the uploads in any folder that have the same file name as ``source``."""
         if not source.startswith("upload:"):
             return []
@@ -246,7 +246,7 @@ class SqliteStore:
 
     def _full_source(self, collection: str, source: str) -> str:
         """Resolve a source name, which may omit the folder of an upload."""
-        uploads = [] if "/" in str(source) else self.namesakes(collection, str(source))
+        uploads = [] if "/" in str(source) else self.same_name_uploads(collection, str(source))
         if not uploads or source in uploads:
             return source
         if len(uploads) > 1:

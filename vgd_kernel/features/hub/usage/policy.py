@@ -94,7 +94,7 @@ class LimitPolicy:
         self._busy_since: dict[str, float] = {}
         self._settled_s = -float("inf")
 
-    def look(self, space: Use, flows: Sequence[Use], now_s: float) -> list[StopDecision]:
+    def evaluate(self, space: Use, flows: Sequence[Use], now_s: float) -> list[StopDecision]:
         """Return the flows to stop now, with at most one decision for each."""
         active = [flow for flow in flows if flow.is_active]
         self._busy_since = {

@@ -143,7 +143,7 @@ class Usage:
         await self.refresh()
         if fresh:
             await asyncio.wait([self._walk_files()], timeout=DISK_WAIT_S)
-            await self.look()
+            await self.sample_and_enforce()
         await self._write()
         span = days_of(begin_s, end_s, time.time())
         days = await asyncio.to_thread(self._ledger.between, *span)
@@ -160,7 +160,7 @@ class Usage:
         named = [{**day, "space": self._space, "name": day["name"] or self._space} for day in days]
         return report(span, named, present)
 
-    async def look(self) -> None:
+    async def sample_and_enforce(self) -> None:
         """Take one sample, and enforce the limits."""
         async with self._turn:
             reading = self._reading = await self.meter.read()
@@ -176,7 +176,7 @@ class Usage:
             await asyncio.to_thread(self._throttle.hold, groups)
             self._explain_waits(reading)
             flows = list(reading.flows.values())
-            for ruling in self._policy.look(reading.space, flows, time.monotonic()):
+            for ruling in self._policy.evaluate(reading.space, flows, time.monotonic()):
                 await self._stop_flow(ruling, reading)
 
     async def _run(self) -> None:
@@ -193,7 +193,7 @@ class Usage:
                 pause_s = DISK_S if self._has_disk_limit() else pause_s
                 if time.monotonic() - self._walked_s > max(pause_s, 20 * self._walk_took_s):
                     self._walk_files()
-                await self.look()
+                await self.sample_and_enforce()
                 if time.monotonic() - written_s > WRITE_S:
                     written_s = time.monotonic()
                     await self._write()

@@ -57,7 +57,7 @@ def configure(
     scopes = {HUB_SCOPE + role: {"description": f"VisualGridDev: {role}"} for role in ROLES}
     for name, permission in PERMISSIONS.items():
         scopes[HUB_SCOPE + name] = {"description": f"VisualGridDev: {permission.text}"}
-    c.JupyterHub.custom_scopes = {**set_before(c.JupyterHub.custom_scopes, dict), **scopes}
+    c.JupyterHub.custom_scopes = {**configured_value(c.JupyterHub.custom_scopes, dict), **scopes}
     by_gateway = {"VGD_TASKS": MARK + gateway, "DASK_GATEWAY__AUTH__TYPE": "jupyterhub"}
     computing = by_gateway if gateway else {}
     public = public_url(c.JupyterHub) or _reachable(listens_at)
@@ -71,7 +71,7 @@ def configure(
     }
     if int(version("jupyterhub").partition(".")[0]) >= 6:  # earlier ones have no such option
         service["timeout"] = SERVICE_START_S
-    c.JupyterHub.services = [*set_before(c.JupyterHub.services), service]
+    c.JupyterHub.services = [*configured_value(c.JupyterHub.services), service]
     role_entries = []
     for name, who in roles.items():
         computes = [GATEWAY_ACCESS] if gateway and RUNS & granted([name]) else []
@@ -79,7 +79,7 @@ def configure(
         role_entries.append({"name": f"vgd-{name.replace(':', '-')}", "scopes": allowed, **who})
     needed = [*SCOPES, TOKEN_SCOPE] if gateway else SCOPES
     own = {"name": "vgd-service", "scopes": list(needed), "services": ["vgd"]}
-    c.JupyterHub.load_roles = [*set_before(c.JupyterHub.load_roles), *role_entries, own]
+    c.JupyterHub.load_roles = [*configured_value(c.JupyterHub.load_roles), *role_entries, own]
     service["environment"]["VGD_HUB_ROLES"] = json.dumps(_vgd_roles(c.JupyterHub.load_roles))
     # These scopes let a user's server call the service and the gateway on the user's behalf.
     passed = ["access:servers!server", ACCESS, *scopes, *([GATEWAY_ACCESS] if gateway else [])]
@@ -89,7 +89,7 @@ def configure(
     )
     address = f"http://127.0.0.1:{port}{urlsplit(listens_at).path}services/vgd/"
     variables = {"VGD_HUB_SERVICE": address, **computing}
-    c.Spawner.environment = {**set_before(c.Spawner.environment, dict), **variables}
+    c.Spawner.environment = {**configured_value(c.Spawner.environment, dict), **variables}
 
 
 def _vgd_roles(roles: Sequence[Mapping[str, Any]]) -> dict[str, list[str]]:
@@ -110,7 +110,7 @@ def _reachable(address: str) -> str:
     return f"{url.scheme}://{place}{url.path}"
 
 
-def set_before(value: Any, kind: type = list) -> Any:
+def configured_value(value: Any, kind: type = list) -> Any:
     """Return a setting's value so far in the config file, or an empty ``kind``."""
     if isinstance(value, LazyConfigValue):
         return value.get_value(kind())
@@ -120,7 +120,7 @@ def set_before(value: Any, kind: type = list) -> Any:
 def _joined(value: Any, scopes: list[str]) -> Any:
     """Extend a spawner's scopes, which may be a list or a callable."""
     if not callable(value):
-        return list(dict.fromkeys([*set_before(value), *scopes]))
+        return list(dict.fromkeys([*configured_value(value), *scopes]))
     own: Callable[[Any], Any] = value
 
     async def scopes_of(spawner: Any) -> list[str]:

@@ -13,7 +13,7 @@ from vgd_kernel.features.hub.process import jupyter_command, search_path
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
-from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, set_before
+from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, configured_value
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.host import is_root
 
@@ -75,7 +75,7 @@ def configure_folder(
 
     programs = {"PATH": search_path(variables)}  # so that `vgd` is there in people's terminals
     terminals = {"PROMPT_COMMAND": _path_restorer()}
-    c.Spawner.environment = programs | terminals | set_before(c.Spawner.environment, dict)
+    c.Spawner.environment = programs | terminals | configured_value(c.Spawner.environment, dict)
     files = settings[SpaceSettings].spaces_files
     roles = {
         role: {"groups": [group, *(groups or {}).get(role, ())]}

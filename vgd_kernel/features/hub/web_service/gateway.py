@@ -120,7 +120,7 @@ class _ProxyHandler(HubHandler):
         permissions = tuple(sorted(whole | shared))
         is_partial = permissions != member.permissions
         person = replace(member, permissions=permissions, is_partial=is_partial, is_guest=not whole)
-        kind, name = GUEST_ROUTES.thing_of("GET", path) or ("job", "")
+        kind, name = GUEST_ROUTES.addressed_item("GET", path) or ("job", "")
         grants = self.grants_in(space, user, with_token=True)
         rights = {*member.permissions, *grants.get(("job" if kind == "report" else kind, name), ())}
         return replace(person, may_edit=() if self.has_token else tuple(rights & EDITING))
@@ -250,7 +250,7 @@ class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
     async def _update_shares(self, person: Person, response: bytes) -> None:
         """Update the shares of items that the space has deleted or moved."""
         method, path, who = self.request.method, self._path, person.username
-        thing = GUEST_ROUTES.thing_of("GET", path) if method == "DELETE" else None
+        thing = GUEST_ROUTES.addressed_item("GET", path) if method == "DELETE" else None
         if thing and (thing[0] == "flow" or path.count("/") == 1):
             await self.sharing.forget(person.space, thing, who=who)
         elif (method, path) == ("POST", "moves") and (move := json.loads(response))["path"]:

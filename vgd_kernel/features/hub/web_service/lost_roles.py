@@ -63,7 +63,7 @@ class RoleDecision:
     to_stop: Mapping[str, str]
 
 
-def rule(space: str, work: WorkOwners, users: Mapping[str, HubUser]) -> RoleDecision:
+def decide_stops(space: str, work: WorkOwners, users: Mapping[str, HubUser]) -> RoleDecision:
     """Decide what to stop in a space; ``users`` lists a deleted user with no permissions."""
 
     def person(name: str) -> str:

@@ -71,7 +71,7 @@ class Owners:
         self._files: dict[str, Path] = {}
         self._due_s: dict[str, float] = {}
 
-    async def left(self, spaces: Collection[str]) -> list[str]:
+    async def removed_spaces(self, spaces: Collection[str]) -> list[str]:
         """Return the spaces whose user or group was removed; none if the hub is unreachable."""
         groups = [name for name in spaces if name.startswith(GROUP) and name != SHARED]
         users = [name for name in spaces if not name.startswith(GROUP)]

@@ -15,7 +15,7 @@ from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, writ
 from vgd_kernel.features.hub.spaces import home_of
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
-from vgd_kernel.features.hub.web_service.lost_roles import enforce, rule, work_of
+from vgd_kernel.features.hub.web_service.lost_roles import decide_stops, enforce, work_of
 from vgd_kernel.features.hub.web_service.owners import HubUser, Owners
 from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
@@ -153,7 +153,7 @@ class RunningSpaces:
             for name, place in places.items()
         }
         people = {name for work in works.values() for name in work.people()}
-        left = await self._owners.left(self._known | people)
+        left = await self._owners.removed_spaces(self._known | people)
         for name in self._known.intersection(left):
             await self._lock(name)
         users = await self._owners.users(hub.hub_roles, self._settings.rights) if works else {}
@@ -167,7 +167,7 @@ class RunningSpaces:
             if space.server.has_ended:
                 await self._ensure_running(name)
                 continue
-            ruling = rule(name, works[name], users)
+            ruling = decide_stops(name, works[name], users)
             for deployment in await asyncio.to_thread(enforce, place, name, ruling):
                 who = ruling.to_stop[deployment]
                 why = f"{who} is no longer allowed to run deployments"

@@ -123,7 +123,7 @@ class SharesHandler(_SpaceApiHandler):
     async def _check_receiver(self, space: str, to: str) -> None:
         if to == space:
             raise FlowError(f"It already belongs to {to}. Choose someone else to share it with.")
-        if await self.sharing.directory.left([to]):
+        if await self.sharing.directory.removed_spaces([to]):
             kind = "group" if to.startswith(GROUP) else "user"
             raise FlowError(
                 f"The hub has no {kind} {to.removeprefix(GROUP)!r}. Use a login name or @GROUP, "

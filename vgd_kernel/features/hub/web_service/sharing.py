@@ -26,7 +26,7 @@ logger = logging.getLogger("vgd_server.hub.sharing")  # logging configurations n
 class Directory(Protocol):
     """Knows the users and groups of the hub."""
 
-    async def left(self, spaces: Collection[str], /) -> list[str]:
+    async def removed_spaces(self, spaces: Collection[str], /) -> list[str]:
         """Return the given users and ``@`` groups that do not exist in the hub."""
 
 
@@ -102,7 +102,7 @@ class ShareManager:
     async def revoke_removed_users(self) -> None:
         """Revoke the shares of and for removed users, so that no namesake inherits them."""
         names = {name for share in self.all() for name in (share.space, share.to)}
-        if left := set(await self.directory.left(names) if names else ()):
+        if left := set(await self.directory.removed_spaces(names) if names else ()):
             await self.withdraw(
                 lambda share: bool({share.space, share.to} & left),
                 who="vgd",

@@ -30,7 +30,7 @@ class EventsHandler(VGDHandler):
     async def post(self) -> None:
         """Run the jobs that wait for a message on this topic."""
         body = self.body(EventBody)
-        runs = await (await self.platform())[Schedule].happened(body.topic, body.payload)
+        runs = await (await self.platform())[Schedule].trigger_topic(body.topic, body.payload)
         await answer(self, {"runs": [run.model_dump(mode="json") for run in runs]}, 202)
 
 
@@ -186,7 +186,7 @@ class ComingHandler(VGDHandler):
         """Return the scheduled runs in a time range."""
         begin = self.query_number("from", 0)
         end = self.query_number("to", 0)
-        runs = await (await self.platform())[Schedule].calendar.coming(begin, end)
+        runs = await (await self.platform())[Schedule].calendar.scheduled_runs(begin, end)
         self.answer({"coming": [{"job": job, "due": due} for job, due in runs]})
 
 

@@ -133,7 +133,7 @@ class Graph:
         is_wired = bool(self.incoming[id] or self._outgoing[id])
         return self.is_step(id) or (is_wired and self.nodes[id]["type"] != "debug")
 
-    def fires_alone(self, id: str) -> bool:
+    def sends_without_input(self, id: str) -> bool:
         """Return whether a node may send without input or a button press; True if unknown."""
         kind, config, entry = self.kind(id), self.config(id), self.nodes[id]
         if self.incoming[id] or entry["type"].startswith(SUBFLOW_PREFIX) or not entry.get("wires"):

@@ -47,7 +47,7 @@ _REFUSED_VALUE = re.compile(
 """How databases refuse a value without quoting it."""
 
 
-def _blames_data(error: Json) -> bool:
+def _is_data_error(error: Json) -> bool:
     return "bad_rows" in error or bool(_REFUSED_VALUE.search(error["text"]))
 
 
@@ -249,7 +249,7 @@ class Retry:
                 each in changes or self._is_edited(each) for each in self._new.upstream([id])
             )
             and self._stored.nodes[id]["state"] == "failed"
-            and (self._new.is_pure(id) or any(map(_blames_data, self._errors(id))))
+            and (self._new.is_pure(id) or any(map(_is_data_error, self._errors(id))))
         ]
         files = {id: self._changed_files(id) for id in self._new.nodes if id not in later}
         readers = (*self._new.upstream(hopeless), *self._new.downstream(changes))
@@ -404,7 +404,7 @@ class Retry:
         node = self._stored.nodes.get(id)
         wires = self._new.incoming[id]
         needed = [(sender, port) for sender, port in wires if sender not in regenerated]
-        if (wires and not needed) or self._new.fires_alone(id):
+        if (wires and not needed) or self._new.sends_without_input(id):
             return
         if node is not None and node["received"] and not self._is_rewired(id):
             has_all_failed = node["failed"]["count"] >= node["received"]
@@ -464,7 +464,7 @@ class Retry:
 
     def silenced(self, document: FlowDocument) -> FlowDocument:
         """Return a flow in which the sources that must not fire again only keep their wires."""
-        sources = set(filter(self._new.fires_alone, self._new.nodes))
+        sources = set(filter(self._new.sends_without_input, self._new.nodes))
         silent, firing = sources - self.plan.nodes, sources & self.plan.nodes
         entries = []
         for entry in document.entries():

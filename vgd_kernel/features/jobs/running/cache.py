@@ -271,16 +271,18 @@ def _matches(notebook: Path, pattern: str) -> list[Path]:
 def reads_due_time(notebook: Path) -> bool:
     """Return whether a notebook or its `local_code` uses the due time or dates a file."""
     text = _all_code(notebook)
-    return DUE_TIME_VARIABLE in text or _dates_files(text)
+    return DUE_TIME_VARIABLE in text or _has_dated_file_names(text)
 
 
-def dates_files(target: Path) -> bool:
+def has_dated_file_names(target: Path) -> bool:
     """Return whether a notebook or flow seems to have a node that puts a date in a file name."""
     is_notebook = target.suffix == ".ipynb"
-    return _dates_files(_all_code(target) if is_notebook else target.read_text(encoding="utf-8"))
+    return _has_dated_file_names(
+        _all_code(target) if is_notebook else target.read_text(encoding="utf-8")
+    )
 
 
-def _dates_files(code: str) -> bool:
+def _has_dated_file_names(code: str) -> bool:
     return DATE_PLACEHOLDER in code and _DATING_NODES.search(code) is not None
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import OnProgress
-from vgd_kernel.features.jobs.running.cache import dates_files, reads_due_time
+from vgd_kernel.features.jobs.running.cache import has_dated_file_names, reads_due_time
 from vgd_kernel.features.jobs.running.environments import JobEnvironment
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import LOG
@@ -219,7 +219,7 @@ def refuse_unsupported(order: Order) -> None:
             problem = "runs built-in node types in place of a package's types of the same name"
     if order.runs_text:
         problem = "would run the changed file instead of the approved revision"
-    if _is_for_another_day(order) and dates_files(target):
+    if _is_for_another_day(order) and has_dated_file_names(target):
         problem = "uses today's date in file names instead of the due date"
     if problem:
         raise TargetError(

@@ -400,7 +400,7 @@ def limited(pid: int, policy: Policy) -> Iterator[None]:
 
     def watch(meter: Meter) -> None:
         while not errors and not done.wait(POLL_S):
-            if error := meter.look(1, is_loading=False, has_sent=False):
+            if error := meter.check_limits(1, is_loading=False, has_sent=False):
                 errors.append(error)
                 with suppress(psutil.NoSuchProcess):
                     process.kill()

@@ -92,7 +92,7 @@ class Child:
         """Stop the nodes that the entries disable, and collect their values."""
         await self._send_command("park", entries)
 
-    async def look(self, *call: Any) -> dict[str, Any] | None:
+    async def query(self, *call: Any) -> dict[str, Any] | None:
         """Return the response to a query, or None if the process is down or busy."""
         try:
             answer: dict[str, Any] = await asyncio.wait_for(self.link.ask(*call), QUERY_TIMEOUT_S)

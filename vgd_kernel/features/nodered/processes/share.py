@@ -148,7 +148,7 @@ class Share:
         if self._changes is None:
             return
         began_s = time.perf_counter()
-        if values := self._changes.look(whole=whole):
+        if values := self._changes.poll(whole=whole):
             self._link.notify("values", values)
         pause_s = max(VALUES_S, IDLE_SHARE * (time.perf_counter() - began_s))
         self._timer = asyncio.get_running_loop().call_later(pause_s, self._send_values)

@@ -64,11 +64,11 @@ class Processes:
 
     async def context(self, query: Any) -> dict[str, Any] | None:
         child = self._run.child_of(query.id) if self._run and query.scope != GLOBAL else None
-        return None if child is None else await child.look("context", asdict(query))
+        return None if child is None else await child.query("context", asdict(query))
 
     async def readings(self) -> dict[int, dict[str, Any]]:
         children = dict(self._run.children) if self._run else {}
-        answers = await asyncio.gather(*(child.look("reading") for child in children.values()))
+        answers = await asyncio.gather(*(child.query("reading") for child in children.values()))
         return {number: each for number, each in zip(children, answers, strict=True) if each}
 
     def numbers(self) -> list[int]:
@@ -80,7 +80,7 @@ class Processes:
     async def inspect(self, number: int, question: str, args: Mapping[str, Any]) -> Any:
         child = self._run.children.get(number) if self._run else None
         frame = {"question": question, "args": args}
-        answer = None if child is None else await child.look("inspect", number, frame)
+        answer = None if child is None else await child.query("inspect", number, frame)
         if answer is None:
             raise FlowError(f"Process {number} is busy or restarting. Try again.")
         if "error" in answer:

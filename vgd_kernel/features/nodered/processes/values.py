@@ -131,7 +131,7 @@ class Changes:
         put(self._contexts, values)
         self._digests.update({(name, scope, key): hash(data) for name, scope, key, data in values})
 
-    def look(self, *, whole: bool = False) -> list[Value]:
+    def poll(self, *, whole: bool = False) -> list[Value]:
         """Return the changes since the last call; ``whole`` also checks keys that no node used."""
         tables, keys = _tables(self._contexts), self._marked
         self._marked = {}
