@@ -82,7 +82,7 @@ class Mask:
                     self._forms[fragment] = self._forms.get(fragment, frozenset()) | {form}
             self._secrets |= {secret}
 
-    def known(self, text: str, *, fragments: bool = True) -> str:
+    def redact_known(self, text: str, *, fragments: bool = True) -> str:
         """Redact the known secrets, and fragments of them, from a text.
 
         A fragment stays if it is a host or a word or two, because other text has those by chance.
@@ -107,7 +107,7 @@ class Mask:
         except UnicodeDecodeError:
             text = "\0"
         if "\0" in text:
-            if self.known(text := _text_in(content), fragments=False) != text:
+            if self.redact_known(text := _text_in(content), fragments=False) != text:
                 raise HiddenFileError(
                     "This file contains a secret, so only users who can edit may download it. Ask "
                     "its owner to remove the secret."
@@ -128,25 +128,25 @@ class Mask:
     def _scalar(self, place: str, value: Any) -> Any:
         is_output = isinstance(value, str) and not root_of(place) and not rule_of(place)
         if is_output and _VERBATIM.search(value):  # the rules would break its scripts and images
-            parts = _VERBATIM.split(self.known(value, fragments=False))
+            parts = _VERBATIM.split(self.redact_known(value, fragments=False))
             parts[::2] = [self._scalar(place, part) for part in parts[::2]]
             return "".join(parts)
         if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
             for secret in (each for each in self._secrets if each in str(value)):
                 word = rf"(?<![\w.<])(?<!</){re.escape(secret)}(?!\w)"
                 if re.search(word, str(value)):
-                    value = re.sub(word, REDACTED, self.known(str(value)))
+                    value = re.sub(word, REDACTED, self.redact_known(str(value)))
         if not isinstance(value, str):
             return masked_value(place, value)
         if value in self._names and "?" not in value:  # a job may be named after a URL
             return value
         is_encoded = place.endswith(("content", "data", "zlib", "png", "jpeg"))
-        if is_encoded and _BASE64.fullmatch(value) and self.known(value) != REDACTED:
+        if is_encoded and _BASE64.fullmatch(value) and self.redact_known(value) != REDACTED:
             with contextlib.suppress(ValueError):
                 return self._file(value, is_download=place == ".content")
         if root_of(place):  # a gap would make the rest of a run look shorter
-            return self.known(masked_value(place, value))
-        return masked_value(place, self.known(value))
+            return self.redact_known(masked_value(place, value))
+        return masked_value(place, self.redact_known(value))
 
     def _file(self, encoded: str, *, is_download: bool) -> str:
         """Mask a file in Base64. A notebook's outputs may repeat the secrets in its code."""
@@ -223,7 +223,7 @@ async def answer_viewer(
         chunk = json.dumps(chunk) if isinstance(chunk, dict) else chunk
         content = chunk.encode() if isinstance(chunk, str) else chunk
         if verbatim:
-            return mask.known(content.decode("latin-1"), fragments=False).encode("latin-1")
+            return mask.redact_known(content.decode("latin-1"), fragments=False).encode("latin-1")
         return mask.content(content, place)
 
     handler.write = lambda chunk: write(masked(chunk))

@@ -108,10 +108,10 @@ def test_a_passphrase_is_hidden_where_output_repeats_wraps_or_misreads_it():
     phrase = "apple banana cherry damson elder figtree grape hazel iris juniper kiwi lemon"
     headers = {"X-Tenant": "tnt-lowercase-zebra", "X-Supplier": "Sup1old/Kéy88"}
     (mask := Mask()).learn([{"headers": headers | {"X-Recovery": phrase}}])
-    assert mask.known("tnt-lowercase-zebra Sup1old/KÃ©y88") == "[secret] [secret]"
+    assert mask.redact_known("tnt-lowercase-zebra Sup1old/KÃ©y88") == "[secret] [secret]"
     text = pprint.pformat({"settings": {"recovery": phrase}})
     for page in (text, html.escape(text)):
-        assert "kiwi" not in mask.known(page)
+        assert "kiwi" not in mask.redact_known(page)
 
 
 def test_header_values_are_likely_secrets_even_if_they_look_like_words():
@@ -141,7 +141,7 @@ def test_the_values_of_rules_and_cookie_jars_are_likely_secrets():
 
 def test_each_cookie_of_a_header_is_hidden():
     (mask := Mask()).learn([{"headers": "sid=Kq81Zx77a; csrf=Pw42Lm90b"}])
-    assert mask.known("csrf=Pw42Lm90b; sid=Kq81Zx77a") == "csrf=[secret]; sid=[secret]"
+    assert mask.redact_known("csrf=Pw42Lm90b; sid=Kq81Zx77a") == "csrf=[secret]; sid=[secret]"
 
 
 def test_no_field_of_any_node_type_shows_a_query_value_or_a_header():
@@ -288,14 +288,14 @@ def test_a_fragment_is_hidden_unless_it_is_a_word():
     (mask := Mask()).learn(
         [{"password": "Zq7longa1B2c3-temperature-9Xk"}, {"token": "blue-horse-gate"}]
     )
-    assert mask.known('"Zq7longa1B"... or onga1B2c3') == '"[secret]"... or [secret]'
-    assert mask.known('"blue-horse"... temperature') == '"[secret]"... temperature'
+    assert mask.redact_known('"Zq7longa1B"... or onga1B2c3') == '"[secret]"... or [secret]'
+    assert mask.redact_known('"blue-horse"... temperature') == '"[secret]"... temperature'
 
 
 @pytest.mark.parametrize("literal", ['f"Fs7{{Qm}}2Lx9"', '"Fs7{Qm}2Lx9"'])
 def test_braces_in_a_key_need_not_be_a_placeholder(literal):
     (mask := Mask()).learn([cell(f"api_key = {literal}")])
-    assert mask.known("saw Fs7{Qm}2Lx9") == "saw [secret]"
+    assert mask.redact_known("saw Fs7{Qm}2Lx9") == "saw [secret]"
 
 
 def test_the_scripts_and_styles_of_a_page_stay():
@@ -307,7 +307,7 @@ def test_the_scripts_and_styles_of_a_page_stay():
 def test_the_host_of_a_stored_url_stays_in_other_urls():
     (mask := Mask()).learn([{"password": (url := "json://plant.example:8443/T04AB12/Zq7x")}])
     other = "http://plant.example:8443/basic"
-    assert mask.known(f"{url} {other}") == f"[secret] {other}"
+    assert mask.redact_known(f"{url} {other}") == f"[secret] {other}"
 
 
 def test_the_usual_headers_of_a_response_stay():

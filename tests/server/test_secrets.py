@@ -61,4 +61,4 @@ async def test_replaced_and_removed_secrets_stay_hidden_after_a_restart(call, ke
         await call("PUT", "/secrets/{id}", id="w", body={"values": {"value": value}}, expect=204)
     assert await call("GET", "/secrets") == {"secrets": []}
     (mask := Mask()).refresh(await keeper.get(), [])
-    assert mask.known("north7gate, south8gate") == "[secret], [secret]"
+    assert mask.redact_known("north7gate, south8gate") == "[secret], [secret]"

@@ -616,7 +616,7 @@ class Run:
         return await self._starter.hosts.ask_admin(method, path, body, type)
 
     def load_packages(self) -> None:
-        """Load the `StandingPackages` that have been installed since the last deployment."""
+        """Load the `PreloadedPackages` that have been installed since the last deployment."""
         self._starter.hosts.changed()
 
     def obstacle(

@@ -62,7 +62,7 @@ class _NoGuests:
     def can_run(self) -> bool:
         return False
 
-    def bring(self, name: str, version: str) -> None:
+    def install(self, name: str, version: str) -> None:
         raise PlatformError(" ".join((f"{name} cannot be installed here.", *self.broken.values())))
 
 

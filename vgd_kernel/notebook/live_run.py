@@ -203,7 +203,7 @@ class LiveRun(ExtendedRun):
             job_flows.register(run, history)
         if notebook_shell() is None:
             engine_loop().call(print_failures, run.engine)
-            print_doubts(name, frozen, types)
+            log_check_warnings(name, frozen, types)
         try:
             engine_loop().wait(run.engine.wait_listening())
         except BaseException:  # after an interrupt, the caller has no run to stop
@@ -254,7 +254,7 @@ class LiveRun(ExtendedRun):
         if not self._running:
             raise MessageError(STOPPED)
         self._was_sent_to = True
-        id = self.document.find(node_values.meant(self.document, node))["id"]
+        id = self.document.find(node_values.resolve_name(self.document, node))["id"]
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
         if reasons := engine_loop().call(self._run.reasons, id):
@@ -445,7 +445,7 @@ class LiveRun(ExtendedRun):
         Raises:
             UnknownNodeError: The node does not exist.
         """
-        entry = self.document.find(node_values.meant(self.document, node)) if node else None
+        entry = self.document.find(node_values.resolve_name(self.document, node)) if node else None
         id = entry["id"] if entry else None
         if entry and entry["type"] != "debug" and self._running:
             engine_loop().call(self._tap, id)
@@ -570,7 +570,7 @@ class LiveRun(ExtendedRun):
     def _node_data(
         self, node: str, timeout_s: Duration, has_value: Callable[[NodeData], bool]
     ) -> NodeData:
-        id = node_values.running_id(self.document, node_values.meant(self.document, node))
+        id = node_values.running_id(self.document, node_values.resolve_name(self.document, node))
         name = node_values.name_in_errors(self.document, node)
         retention = self.inspection.retention
 
@@ -884,7 +884,7 @@ def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> Flow
     return with_pins(usable, registry)
 
 
-def print_doubts(name: str, document: FlowDocument, registry: Registry) -> None:
+def log_check_warnings(name: str, document: FlowDocument, registry: Registry) -> None:
     """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
     kinds = (registry.get(str(entry["type"])) for entry in document)
     if any(kind is not None and kind.spec.step for kind in kinds):

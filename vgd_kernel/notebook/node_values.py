@@ -24,7 +24,7 @@ from vgd_kernel.services.inspection.snapshots import Snapshot
 _KEEP_ALL = "Run the flow again with flow.run(keep_data=True)."
 
 
-def meant(document: FlowDocument, node: Any) -> Any:
+def resolve_name(document: FlowDocument, node: Any) -> Any:
     """Prefer the node with this name to an unnamed one with it as automatic ID; else ``node``."""
     entry = document.entry(node) if isinstance(node, str) and node in document else None
     if entry is None or entry.get("name") or node != entry["type"].replace(" ", "-"):
@@ -58,7 +58,7 @@ def running_id(document: FlowDocument, node: str) -> str:
 
 def name_in_errors(document: FlowDocument, node: str) -> str:
     """Return a node's label if ``node`` is its ID, or else ``node`` unchanged."""
-    node = meant(document, node)
+    node = resolve_name(document, node)
     return entry_name(document.entry(node)) if node in document else node
 
 

@@ -12,7 +12,12 @@ from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.software import INSTALLATION_ID, differences, misreadings, software
+from vgd_kernel.services.software import (
+    INSTALLATION_ID,
+    differences,
+    silent_incompatibilities,
+    software,
+)
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
@@ -41,7 +46,7 @@ def check_server(client: Client, entries: Sequence[Entry], backend: CanvasBacken
             raise
         server = {"types": client.palette()}
     kernel = software(modules, types)
-    if wrong := "; ".join(misreadings(entries, kernel, server)):
+    if wrong := "; ".join(silent_incompatibilities(entries, kernel, server)):
         raise FlowError(
             f"The server has other node types than this kernel: {wrong}. Install the same "
             "versions of VisualGridDev and its node packages in both environments, and restart "

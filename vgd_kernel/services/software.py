@@ -58,7 +58,9 @@ def differences(kernel: Software, server: Software) -> Iterator[str]:
         yield f'no node type "{name}"'
 
 
-def misreadings(entries: Iterable[Entry], kernel: Software, server: Software) -> Iterator[str]:
+def silent_incompatibilities(
+    entries: Iterable[Entry], kernel: Software, server: Software
+) -> Iterator[str]:
     """Yield what the server would run differently without reporting an error."""
     our_types, their_types = _types(kernel), _types(server)
     for entry in entries:

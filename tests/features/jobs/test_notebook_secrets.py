@@ -138,7 +138,9 @@ def test_a_secret_is_masked_where_a_table_escapes_or_shortens_it(value):
     table, mask = pd.DataFrame({"k": [value, "north"]}), Mask()
     mask.learn({"password": value})
     for text in (repr(table), table._repr_html_()):
-        hidden = masked(text, [value]) + mask.known(text) + mask.known(html.escape(text))
+        hidden = (
+            masked(text, [value]) + mask.redact_known(text) + mask.redact_known(html.escape(text))
+        )
         assert "Zq7" not in hidden
         assert hidden.count("north") == 3
 
@@ -151,10 +153,10 @@ def test_a_chained_error_names_the_line_of_the_cell():
 def test_a_shortened_line_or_status_shows_no_part_of_a_secret():
     value, mask = "Zq7" + "a1b2c3d4" * 5, Mask()
     mask.learn({"headers": {"Shop": value}})
-    assert mask.known(value[:32] + "...") == "[secret]..."
+    assert mask.redact_known(value[:32] + "...") == "[secret]..."
     for indent in range(80):
         line = _at_line(1, f"get('{'a' * indent}', headers={{'Shop': '{value}'}})")
-        assert "Zq" not in mask.known(line)
+        assert "Zq" not in mask.redact_known(line)
 
 
 @pytest.mark.asyncio
@@ -170,7 +172,7 @@ async def test_a_new_server_masks_a_replaced_key_in_the_error_of_an_older_run(tm
         platform.store[RunTable].add_all([old, new])
         for names in ([id], []):  # the job's runs, and the calendar
             (mask := Mask()).refresh(platform, names)
-            assert mask.known(error) == "ValueError: refused [secret]"
+            assert mask.redact_known(error) == "ValueError: refused [secret]"
 
 
 SIGNED = "http://plant/a?k=Zq7-signed"

@@ -15,7 +15,7 @@ from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pickling import pack, unpack
 from vgd_kernel.services.heavy.pool import Pool
-from vgd_kernel.services.heavy.work import leave_behind, perform, put_back
+from vgd_kernel.services.heavy.work import detach_requests, perform, restore_requests
 from vgd_kernel.testing import FakeContext
 
 
@@ -125,11 +125,14 @@ def test_work_cannot_end_the_thread_that_does_it(end):
 def test_an_open_request_stays_behind_and_can_be_answered_afterwards():
     response = HttpResponse(HttpRequest(), lambda *answer: True)
     msg = {"payload": 1, "res": response}
-    travelling, left = leave_behind(msg)
+    travelling, left = detach_requests(msg)
     arrived = unpack(pack(travelling))
-    assert put_back([None, {**arrived, "payload": 2}], left) == [None, {**msg, "payload": 2}]
-    assert put_back({"payload": 3}, left) == {"payload": 3}, "a new message has no request"
-    assert leave_behind({"payload": 1}) == ({"payload": 1}, {})
+    assert restore_requests([None, {**arrived, "payload": 2}], left) == [
+        None,
+        {**msg, "payload": 2},
+    ]
+    assert restore_requests({"payload": 3}, left) == {"payload": 3}, "a new message has no request"
+    assert detach_requests({"payload": 1}) == ({"payload": 1}, {})
 
 
 def test_big_arrays_travel_beside_the_pickle_and_can_be_changed_afterwards():

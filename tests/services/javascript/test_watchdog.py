@@ -17,7 +17,7 @@ class Call:
         self.on_cancel()
         self.was_cancelled.set()
 
-    def weigh(self):
+    def enforce_memory_limit(self):
         self.was_weighed.set()
 
 

@@ -27,7 +27,7 @@ from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans, export_values
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.catalog.community import Host, Interest, StandingPackages, WatchState
+from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
@@ -138,7 +138,7 @@ class Hosts:
 
     def standing_packages(self) -> Collection[str]:
         """Return the packages to load even if no node uses them; a sandbox allows none."""
-        standing = self._services.get(StandingPackages)
+        standing = self._services.get(PreloadedPackages)
         names = standing.names() if standing else ()
         return () if names and self._is_confined(self._components.plan) else names
 

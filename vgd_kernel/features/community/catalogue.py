@@ -135,7 +135,7 @@ class Catalogue:
             return False
         return True
 
-    def bring(self, name: str, version: str) -> None:
+    def install(self, name: str, version: str) -> None:
         """Install a package and the runtime, and read its forms; blocks.
 
         Raises:

@@ -66,7 +66,7 @@ class NpmPackages:
         for name, version in packages.items():
             key = name, version
             if key not in self._installing and self.versions().get(name) != version:
-                work = asyncio.to_thread(installed().guests.bring, name, version)
+                work = asyncio.to_thread(installed().guests.install, name, version)
                 self._installing[key] = asyncio.ensure_future(work)
             if (installing := self._installing.get(key)) is not None:
                 await asyncio.wait([installing], timeout=POLL_S)

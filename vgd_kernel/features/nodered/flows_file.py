@@ -13,7 +13,7 @@ from vgd_kernel.equipment import make_services
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.nodered.settings_js import SettingsJs
 from vgd_kernel.features.nodered.settings_js.translation import function_modules, user_settings
-from vgd_kernel.model.catalog.community import NodeRedDemand, StandingPackages
+from vgd_kernel.model.catalog.community import NodeRedDemand, PreloadedPackages
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.net.http import HttpServer
@@ -80,7 +80,7 @@ async def open_runtime(
     policy = settings.sandbox.policy("deployments")
     services = {**make_services(settings), FlowLimits: limits, Policy: policy}
     services[ModuleRules] = function_modules(js)
-    services[StandingPackages] = StandingPackages(catalog.own_packages)
+    services[PreloadedPackages] = PreloadedPackages(catalog.own_packages)
     if for_nodejs.needs_node_red:
         services[NodeRedDemand] = NodeRedDemand(for_nodejs.reason)
     options = RunOptions(

@@ -328,7 +328,7 @@ class ServerDriver:
                 fetched.rows = cursor.fetchmany(most)
                 names = [column.name for column in columns]
                 fetched.columns = self._names(names, statement, fetched.warnings, raw)
-                fetched.declared = [odd_type(raw, at) for at in range(len(names))]
+                fetched.declared = [declared_type(raw, at) for at in range(len(names))]
             return fetched
 
     def _names(
@@ -671,7 +671,7 @@ def _bound(value: Any, dialect: str) -> Any:
     return as_json(value) if is_json or isinstance(value, Mapping) else value
 
 
-def odd_type(result: Any, at: int) -> str:
+def declared_type(result: Any, at: int) -> str:
     """Return a psycopg column's `Fetched.declared`: its type, or a marker of altered values."""
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))

@@ -9,7 +9,7 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 from typing import Any, Generic, NoReturn, TypeVar
 
-from vgd_kernel.model.document.canonical import canonical_number
+from vgd_kernel.model.document.canonical import canonical_value
 from vgd_kernel.model.errors import FlowError, short_traceback
 from vgd_kernel.model.units.times import exact_duration
 
@@ -207,7 +207,7 @@ def as_number(value: Any) -> int | float | None:
         return int(value)
     if not math.isfinite(value):
         raise NodeArgumentError(f"{value} cannot be stored in a flow. Use a finite number.")
-    number: int | float = canonical_number(float(value))
+    number: int | float = canonical_value(float(value))
     return number
 
 
@@ -224,7 +224,7 @@ def as_list(values: Any) -> list[Any]:
 
 def literal(value: Any) -> str:
     """Return a value as Python code; multi-line strings are written as they read."""
-    value = canonical_number(value) if isinstance(value, float) else value
+    value = canonical_value(value) if isinstance(value, float) else value
     match value:
         case str() if _reads_plainly(value):
             return f'"""{value}"""'

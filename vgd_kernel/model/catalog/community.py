@@ -71,7 +71,7 @@ class EndsWhenIdle:
 
 
 @dataclass(frozen=True, slots=True)
-class StandingPackages:
+class PreloadedPackages:
     """A run service that lists packages to load even if no node uses them, as Node-RED does.
 
     Attributes:
@@ -289,7 +289,7 @@ class GuestTypes(Protocol):
     def host(self, view: RunView) -> Host:
         """Return the host that runs these types in a run."""
 
-    def bring(self, name: str, version: str) -> None:
+    def install(self, name: str, version: str) -> None:
         """Install a package; blocks.
 
         Raises:

@@ -7,7 +7,7 @@ _FIRST = ("id", "type", "z", "g", "d", "name", "label")
 _LAST = ("x", "y", "w", "h", "wires", "vgd")
 
 
-def canonical_number(value: Any) -> Any:
+def canonical_value(value: Any) -> Any:
     """Return JSON data with sorted keys, and with integral floats as ints.
 
     A shared (Yjs) document holds only floats and unordered maps. This makes every replica save the
@@ -16,9 +16,9 @@ def canonical_number(value: Any) -> Any:
     if isinstance(value, float) and value.is_integer() and abs(value) < 2**53:
         return int(value)
     if isinstance(value, dict):
-        return {key: canonical_number(item) for key, item in sorted(value.items())}
+        return {key: canonical_value(item) for key, item in sorted(value.items())}
     if isinstance(value, (list, tuple)):
-        return [canonical_number(item) for item in value]
+        return [canonical_value(item) for item in value]
     return value
 
 
@@ -27,7 +27,7 @@ def canonical_entry(entry: Mapping[str, Any]) -> dict[str, Any]:
     first = [key for key in _FIRST if key in entry]
     last = [key for key in _LAST if key in entry]
     middle = sorted(key for key in entry if key not in _FIRST and key not in _LAST)
-    return {key: canonical_number(entry[key]) for key in (*first, *middle, *last)}
+    return {key: canonical_value(entry[key]) for key in (*first, *middle, *last)}
 
 
 def canonical_rank(key: str) -> int:

@@ -18,7 +18,7 @@ FALLBACK_MODULES = frozenset({
 """The modules that an isolate provides when Node.js is not available."""
 
 
-class CompanionEndedError(FlowError):
+class SidecarExitedError(FlowError):
     """The sidecar exited during a call. Its listener has been notified."""
 
 

@@ -7,7 +7,7 @@ from dataclasses import field as dataclass_field
 from functools import cached_property
 from typing import Any, Literal
 
-from vgd_kernel.model.document.canonical import canonical_entry, canonical_number
+from vgd_kernel.model.document.canonical import canonical_entry, canonical_value
 from vgd_kernel.model.document.node_names import display_name, is_generated_id
 from vgd_kernel.model.flow import Entry as Entry
 from vgd_kernel.model.registry import entry_name
@@ -191,4 +191,4 @@ def same(one: Any, other: Any) -> bool:
         return True
     if one is MISSING or other is MISSING:
         return False
-    return repr(canonical_number(one)) == repr(canonical_number(other))
+    return repr(canonical_value(one)) == repr(canonical_value(other))

@@ -265,7 +265,7 @@ class Joiner:
             group.size += 1
             group.msg.update(msg)
             if not group.target:
-                group.aim(parts.get("count") or 0)
+                group.set_target_count(parts.get("count") or 0)
             if group.size >= group.goal:
                 complete(parts["id"])
             return None
@@ -380,7 +380,7 @@ class Joiner:
             group.place(value, _position(index))
         group.msg.update(msg)
         if not group.target and isinstance(msg.get("parts"), Mapping):
-            group.aim(msg["parts"].get("count") or 0)
+            group.set_target_count(msg["parts"].get("count") or 0)
         if group.size >= group.goal or "complete" in msg:
             self._complete(id)
 
@@ -477,9 +477,9 @@ class Group:
 
     def __post_init__(self) -> None:
         self.is_row = self.kind in ("array", "string")
-        self.aim(self.target)
+        self.set_target_count(self.target)
 
-    def aim(self, target: Any) -> None:
+    def set_target_count(self, target: Any) -> None:
         """Set the number of parts that completes the group."""
         self.target = target
         self.goal = target if is_number(target) and target > 0 else math.inf

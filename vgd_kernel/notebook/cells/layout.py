@@ -177,7 +177,7 @@ class Layout:
             placed[entry["id"]] = {**entry, "x": x, "y": y}
         return result
 
-    def dress(self, entries: Iterable[Entry], shown: Mapping[str, Entry]) -> list[Entry]:
+    def apply_to(self, entries: Iterable[Entry], shown: Mapping[str, Entry]) -> list[Entry]:
         """Return the entries of an earlier state with their latest positions, sizes and pins."""
         known = self._last | {id: appearance_of(entry) for id, entry in shown.items()}
         return _dressed(entries, known)

@@ -533,7 +533,7 @@ class Reruns:
             if id in self._missing and source.strip():
                 self._warn_once(self._missing[id])
 
-    def succeed(self, earlier: Reruns) -> None:
+    def inherit_from(self, earlier: Reruns) -> None:
         """Record the cells that extended this flow's previous version; they must run again."""
         steps = [step for step in earlier._steps[1:] if step.builds]
         requests = {step.id: _request(step, "the flow was created again") for step in steps}
@@ -644,7 +644,7 @@ def track(flow: BaseFlow, program: Program, cell: notebook.Cell) -> Reruns | Non
     for other in list(_flows):
         if other._creator.id == cell.id and other._creator.execution != cell.execution:
             _flows.remove(other)
-            reruns.succeed(other)
+            reruns.inherit_from(other)
     _flows.add(reruns)
     if _before_cell not in shell.events.callbacks["pre_run_cell"]:
         shell.events.register("pre_run_cell", _before_cell)

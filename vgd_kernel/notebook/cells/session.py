@@ -340,7 +340,7 @@ class CellSession:
             return transaction.plan.entries
         entries = self._program.restore(self._sources | _texts_after(transaction.cells))
         shown = {entry["id"]: entry for entry in transaction.target}
-        return None if entries is None else self._layout.dress(entries, shown)
+        return None if entries is None else self._layout.apply_to(entries, shown)
 
     def _committed(self, before: Mapping[str, Entry], cells: Cells) -> None:
         self._sources = self._sources | _texts_after(cells)
@@ -366,7 +366,7 @@ class CellSession:
         if (entries := self._program.restore(texts)) is not None:
             self._sources = texts
             with self._program.unrecorded():
-                self._flow.replace(self._layout.dress(entries, before))
+                self._flow.replace(self._layout.apply_to(entries, before))
             self._committed(before, {})
 
     @document_lock

@@ -196,7 +196,7 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
             return
 
 
-def drop_detours(editor: Editor) -> None:
+def drop_redundant_rewiring(editor: Editor) -> None:
     """Delete the pairs of statements that remove a wire and make it again, if the edit made one."""
     for wire in set(live_wires(editor.replay)) - set(live_wires(editor.original)):
         if step_that_wires(editor.replay, wire, removed=True):

@@ -71,7 +71,7 @@ def write_graph(editor: Editor) -> None:
         wires.drop_repeated_sources(editor)
         nodes.add_groups()
         write_fields(editor, besides=("order",), may_append=True)
-    wires.drop_detours(editor)
+    wires.drop_redundant_rewiring(editor)
     wires.order_wires(editor)
     simplify(editor)
 

@@ -15,7 +15,7 @@ from vgd_kernel.model.runtime.folders import current
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.pool import Pool
-from vgd_kernel.services.heavy.work import Work, leave_behind, put_back
+from vgd_kernel.services.heavy.work import Work, detach_requests, restore_requests
 
 Call = Callable[[Any], Awaitable[Any]]
 
@@ -98,8 +98,8 @@ def _without_requests(call: Call) -> Call:
     """Wrap a remote call so that open HTTP requests stay in this process."""
 
     async def leaving(value: Any) -> Any:
-        value, left = leave_behind(value)
-        return put_back(await call(value), left)
+        value, left = detach_requests(value)
+        return restore_requests(await call(value), left)
 
     return leaving
 

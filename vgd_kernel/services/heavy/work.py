@@ -49,7 +49,7 @@ class _Left:
     key: str
 
 
-def leave_behind(value: Any) -> tuple[Any, dict[str, Any]]:
+def detach_requests(value: Any) -> tuple[Any, dict[str, Any]]:
     """Replace a message's open HTTP requests with placeholders, and return both."""
     if type(value) is not dict:
         return value, {}
@@ -57,12 +57,12 @@ def leave_behind(value: Any) -> tuple[Any, dict[str, Any]]:
     return ({**value, **{key: _Left(key) for key in left}} if left else value), left
 
 
-def put_back(result: Any, left: dict[str, Any]) -> Any:
+def restore_requests(result: Any, left: dict[str, Any]) -> Any:
     """Restore the HTTP requests in a result, which is a message or a list of messages."""
     if not left:
         return result
     if type(result) is dict:
         return {k: left[v.key] if isinstance(v, _Left) else v for k, v in result.items()}
     if isinstance(result, (list, tuple)):
-        return [put_back(item, left) for item in result]
+        return [restore_requests(item, left) for item in result]
     return result

@@ -17,7 +17,7 @@ Call = tuple[Callable[..., Any], tuple[Any, ...]]
 """A function and the arguments that follow the held object."""
 
 
-class Bench:
+class LazyInstance:
     """Creates an object on the first call and passes it to each called function."""
 
     def __init__(self, make: Callable[[], Any]) -> None:
@@ -39,8 +39,8 @@ class OwnThread:
     """Implements `vgd_kernel.model.services.Workplace` in this process."""
 
     def __init__(self, name: str, make: Callable[[], Any], folder: FlowFolder = NO_FOLDER) -> None:
-        self._bench = Bench(make)
-        self._in_folder = folder.wrap(self._bench)
+        self._instance = LazyInstance(make)
+        self._in_folder = folder.wrap(self._instance)
         self._thread = ThreadPoolExecutor(1, thread_name_prefix=name)
 
     async def call(self, function: Callable[..., Any], /, *arguments: Any) -> Any:
@@ -67,7 +67,7 @@ class OwnProcess(OwnThread):
         import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
         super().__init__(name, make)
-        self._packed = folder.portable(cloudpickle.dumps(self._bench), is_remote=False)
+        self._packed = folder.portable(cloudpickle.dumps(self._instance), is_remote=False)
         self._folder = folder
         self._process: WorkProcess | None = None
 

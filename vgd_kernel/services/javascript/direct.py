@@ -179,7 +179,7 @@ class DirectV8:
                 self._calls += 1
                 if self._calls % _TASKS_EVERY == 0:
                     self._run_tasks()
-                    self.weigh()
+                    self.enforce_memory_limit()
                 if not result or self._cancelled or self._watch.hard_reached:
                     raise EndedError(late=self._cancelled or perf_counter() > deadline_s)
                 return self._bytes(result)
@@ -232,7 +232,7 @@ class DirectV8:
                 self._cancelled = True
                 self._native.terminate(self._isolate)
 
-    def weigh(self) -> None:
+    def enforce_memory_limit(self) -> None:
         """Terminate the current call if its off-heap buffers exceed the limit."""
         with self._cancelling:
             limit = self._retained_buffer_bytes + 2 * self._limit

@@ -23,7 +23,7 @@ class Cancellable(Protocol):
     def cancel(self) -> None:
         """End the call in progress."""
 
-    def weigh(self) -> None:
+    def enforce_memory_limit(self) -> None:
         """End the call in progress when it holds too much memory."""
 
 
@@ -61,7 +61,7 @@ class Watchdog:
             if deadline_s <= perf_counter():
                 isolate.cancel()
             else:
-                isolate.weigh()
+                isolate.enforce_memory_limit()
 
     def _watch(self) -> None:
         while True:

@@ -55,11 +55,11 @@ def routes_of(settings: NetworkSettings) -> Routes:
         cors=settings.http_node_cors,
         socket_wait_s=settings.inbound_websocket_timeout_s,
     )
-    equip(routes, settings)
+    configure_routes(routes, settings)
     return routes
 
 
-def equip(routes: Routes, settings: NetworkSettings) -> None:
+def configure_routes(routes: Routes, settings: NetworkSettings) -> None:
     """Give routes the password and the static files of the settings."""
     routes.password = Password(settings.http_node_auth) if settings.http_node_auth else None
     for folder in settings.http_static:

@@ -202,7 +202,7 @@ class NodeProcess:
             self.kill()
         await asyncio.shield(self.ended)
 
-    def last_words(self) -> tuple[str, ...]:
+    def final_output(self) -> tuple[str, ...]:
         """Return an exiting process's last output lines; blocks the loop for up to 1 s."""
         self._is_silent.wait(1.0)
         return tuple(self._output)

@@ -50,7 +50,7 @@ class StateSummary:
         jobs = f"{self.jobs} job{'s' * (self.jobs != 1)}"
         return f"{jobs} and {self.deployments} deployment{'s' * (self.deployments != 1)}"
 
-    def standing(self, folder: Path) -> StateMatch:
+    def match_folder(self, folder: Path) -> StateMatch:
         """Rate how well it matches a folder, given as a resolved path."""
         if self.origin.set_aside:
             return StateMatch.FREE

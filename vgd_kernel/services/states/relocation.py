@@ -80,7 +80,7 @@ def take(name: str, state: Path, folder: Path, revisions: Path) -> StateSummary:
             raise StateError(
                 f"The state {name} already belongs to {folder}. There is nothing to do."
             )
-        if chosen.standing(folder) is StateMatch.USED:
+        if chosen.match_folder(folder) is StateMatch.USED:
             raise StateError(
                 f"The state {name} belongs to {chosen.origin.path}, which still exists. Start the "
                 "server in that folder."
@@ -101,7 +101,7 @@ def list_states(state: Path, folder: Path, revisions: Path) -> list[StateSummary
 def _look_for(state: Path, folder: Path, revisions: Path) -> None:
     """Adopt the state that certainly belongs to a folder, or else log the candidates."""
     others = [each for each in list_states(state, folder, revisions) if each.path != state]
-    standings = [(each.standing(folder), each) for each in others]
+    standings = [(each.match_folder(folder), each) for each in others]
     best = max((standing for standing, _ in standings), default=StateMatch.USED)
     certain = [each for standing, each in standings if standing == best >= StateMatch.NAMESAKE]
     if len(certain) == 1:

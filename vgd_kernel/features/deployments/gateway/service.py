@@ -34,7 +34,7 @@ from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.front import FrontLink
-from vgd_kernel.services.network.http_server import equip, root_of
+from vgd_kernel.services.network.http_server import configure_routes, root_of
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
 from vgd_kernel.system.http import origin_of
@@ -132,7 +132,7 @@ class Gateway:
         """Start serving. The catalog must be loaded first."""
         await ports.load()
         self._root = root_of(ports.settings)
-        equip(self._routes, ports.settings)
+        configure_routes(self._routes, ports.settings)
         for name in list(self._catalog):
             await self._read(name)
         if ports.is_new:

@@ -87,7 +87,7 @@ class Appends:
 
         return save_once
 
-    def patient(self, receive: Callable[[Message], Awaitable[None]]) -> Receive:
+    def deferring_rejection(self, receive: Callable[[Message], Awaitable[None]]) -> Receive:
         """Return a handler that rejects new rows only when the earlier ones can no longer arrive.
 
         Of several tables, the one that failed in the earlier attempt may now come first.

@@ -249,4 +249,4 @@ class WriteTable(TableFileNode):
             msg["filename"] = locate(name) if has_setting else name
             return msg
 
-        return appends.patient(ctx.parallel(streaming(ctx, self, work), at_once=1))
+        return appends.deferring_rejection(ctx.parallel(streaming(ctx, self, work), at_once=1))

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
 from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.js.sidecar import CompanionEndedError, Sidecar, Sidecars
+from vgd_kernel.model.js.sidecar import Sidecar, SidecarExitedError, Sidecars
 from vgd_kernel.model.python.code_analysis import quoted_paths
 from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of, module_folder
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
@@ -163,7 +163,7 @@ class SidecarFunction(JavaScriptFunction):
         shared.caller = self
         try:  # noqa: SIM105 - `suppress` costs a microsecond
             super()._call(run, text, settle=settle)
-        except CompanionEndedError:
+        except SidecarExitedError:
             pass  # `restart` has reported it
         shared.caller = None
         shared.senders.add(self)
@@ -213,7 +213,7 @@ class SidecarFunction(JavaScriptFunction):
             ctx.next(self._start_again)
 
     def _loss(self, reason: str, sequel: str) -> FlowError:
-        return CompanionEndedError(f"Node.js {reason}{sequel}")
+        return SidecarExitedError(f"Node.js {reason}{sequel}")
 
     def _report_idle_loss(self, error: FlowError) -> None:
         self._ctx.log(str(error), level="warn")
@@ -231,7 +231,7 @@ class SidecarFunction(JavaScriptFunction):
         self._flush()
 
     def _finalize(self) -> None:
-        with suppress(CompanionEndedError):  # `restart` has reported it
+        with suppress(SidecarExitedError):  # `restart` has reported it
             super()._finalize()
 
     def _release(self) -> Awaitable[None] | None:

@@ -156,7 +156,7 @@ class ConfinedProcess(FunctionSidecar):
         return self._record_violation("time", f"ran longer than {limit_s:g} s")
 
     def _ended(self, process: NodeProcess) -> str:
-        words = process.last_words()
+        words = process.final_output()
         if any("out of memory" in line or "invalid size" in line for line in words):
             return self._out_of_memory()
         return f"exited unexpectedly ({words[-1]})" if words else "exited unexpectedly"

@@ -20,7 +20,7 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import ExpressionError, NodeTimeoutError
-from vgd_kernel.model.js.sidecar import CompanionEndedError, SidecarListener
+from vgd_kernel.model.js.sidecar import SidecarExitedError, SidecarListener
 from vgd_kernel.services.nodejs.process import (
     START_S,
     Ending,
@@ -170,7 +170,7 @@ class FunctionSidecar:
         """Send an optional small call, and block the loop until ``is_over`` returns true.
 
         Raises:
-            CompanionEndedError: The process ended, or was ended for its time or its memory.
+            SidecarExitedError: The process ended, or was ended for its time or its memory.
         """
         began_s = monotonic()
         check_s, reason, self._is_waiting = began_s + CHECK_S, "", True
@@ -197,7 +197,7 @@ class FunctionSidecar:
             self._is_waiting = False
         if reason:
             self._lose(process, reason)
-            raise CompanionEndedError(f"Node.js {reason}")
+            raise SidecarExitedError(f"Node.js {reason}")
 
     def _start(self) -> NodeProcess:
         process = _Process(
@@ -251,7 +251,7 @@ class FunctionSidecar:
         if self._is_waiting or self._process is None:
             return
         if self._is_in_callback:
-            with suppress(CompanionEndedError):
+            with suppress(SidecarExitedError):
                 self._wait(self._process, self._launch.silence_s, lambda: not self._is_in_callback)
         if self._effects:
             effects, self._effects = _joined(self._effects), []
