@@ -683,6 +683,22 @@ async def test_code_that_uses_a_canceled_future_fails(launch, result):
     assert "CancelledError" in await (await launch("a", python(result, setup))).ask()
 
 
+async def test_a_task_that_crashes_outside_of_its_node_fails_the_run(launch, monkeypatch):
+    flow = await launch("a", python("await asyncio.sleep(0.01, 1)", "import asyncio"))
+
+    def step(steps):
+        try:
+            return steps.send(None)
+        except StopIteration:
+            raise RuntimeError("lost") from None
+
+    with monkeypatch.context() as patch:
+        patch.setattr("vgd_kernel.engine.folder._Steps.__next__", step)
+        await flow.ask()
+    assert "Internal error" in flow.logs[0]
+    assert flow.run.verdict().state == "failed"
+
+
 async def test_an_idle_run_has_nothing_in_sys_modules(launch):
     flow = await launch("a", python("own_code.PLACE", "import own_code"))
     assert await flow.ask() == "a"

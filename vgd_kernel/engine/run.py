@@ -139,6 +139,7 @@ class Run:
         )
         activity = Activity(loop, self._scheduler, self._folder)
         self._components = self._make_world(plan, clock, rng, activity)
+        activity.on_crash = self._components.reports.crash
         self._make_custody(self._components)
         self._make_observers(clock)
         self._starter.attach(self._components, self._scheduler, self._interception, registry)

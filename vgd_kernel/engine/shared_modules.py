@@ -28,7 +28,7 @@ def stamp_of(file: Path) -> tuple[int, int] | None:
 def imported_from(folder: Path) -> dict[str, Path]:
     """Return the files of the modules in `sys.modules` that were found in a folder."""
     files = {}
-    for name, module in tuple(sys.modules.items()):
+    for name, module in sys.modules.copy().items():
         file = vars(module).get("__file__") if type(module) is ModuleType else None
         top = name.partition(".")[0]
         own = (f"{folder}{os.sep}{top}.py", f"{folder}{os.sep}{top}{os.sep}")

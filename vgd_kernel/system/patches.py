@@ -150,7 +150,7 @@ def make_library_paths_absolute() -> None:
     is_loaded = hasattr(sys.modules.get("polars"), "SQLContext")
     if is_loaded and normalize is not None and not isinstance(normalize, partial):
         anchoring = partial(_absolute_in_polars, normalize)
-        for name, module in tuple(sys.modules.items()):
+        for name, module in sys.modules.copy().items():
             if name.startswith("polars.") and vars(module).get(_POLARS_RESOLVER) is normalize:
                 _path_wrappers.enter_context(_replaced(module, _POLARS_RESOLVER, anchoring))
         _anchor_argument("SQLContext", "execute", "query", _anchored_sql)

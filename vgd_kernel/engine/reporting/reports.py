@@ -116,6 +116,11 @@ class Reports:
         if level == "error" and not self._observers:
             logger.error("%s: %s (msg %s)", node or "run", text, msgid)
 
+    def crash(self, owner: object, error: Exception) -> None:
+        """Fail the run for an exception that ended a task outside of a node's own code."""
+        logger.error("A task of %s crashed", owner, exc_info=error)
+        self.log(None, "error", f"Internal error in a task of {owner}: {error_text(error)}")
+
     def notify_error(
         self,
         failed: str,

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Collection, Coroutine, Hashable, Mapping
+from collections.abc import Callable, Collection, Coroutine, Hashable, Mapping
 from itertools import takewhile
 from typing import Any
 
@@ -20,6 +20,7 @@ class Activity:
     Attributes:
         closed: No more tasks are started.
         begun: The number of tasks started so far, excluding source tasks.
+        on_crash: Gets the owner and the exception of a task that did not report its own error.
     """
 
     def __init__(
@@ -33,6 +34,7 @@ class Activity:
         self.closed = False
         self._waiters: list[asyncio.Future[None]] = []
         self.begun = 0
+        self.on_crash: Callable[[Hashable, Exception], None] = lambda owner, error: None
         self._tasks: dict[asyncio.Task[None], Hashable] = {}
         self._working: dict[asyncio.Future[None], int] = {}  # non-source tasks, oldest first
 
@@ -117,6 +119,8 @@ class Activity:
         def finished(task: asyncio.Task[None]) -> None:
             self._tasks.pop(task, None)
             self._working.pop(task, None)
+            if not task.cancelled() and isinstance(error := task.exception(), Exception):
+                self.on_crash(owner, error)
             if not source:
                 self.end()
 

@@ -106,7 +106,7 @@ def _origin(value: object, kind: str, example: str) -> tuple[str, str, str]:
     replay = _Replay(namespace)
     if name := next((name for name in replay.assigned if namespace.get(name) is value), None):
         return "", name, replay.code(name)
-    for module, names in tuple(sys.modules.items()):
+    for module, names in sys.modules.copy().items():
         for name, other in tuple(getattr(names, "__dict__", {}).items()):
             if other is value and module != "__main__":
                 return module, name, ""
