@@ -155,7 +155,8 @@ def _attributes(registry, **constants):
 
 
 def _commands():
-    yield '"""The name and summary of the subcommand in each module; None for other modules."""\n'
+    yield '"""An index of subcommand names and summaries by module, for a fast ``vgd --help``.\n'
+    yield 'A module that is not a subcommand maps to None.\n"""\n'
     yield "# ruff: noqa: E501"
     yield "COMMANDS: dict[str, tuple[str, str] | None] = {"
     for name, package in command_modules():
