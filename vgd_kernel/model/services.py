@@ -93,6 +93,7 @@ class NotebookResult:
         duration_s: Wall-clock seconds that it took.
         cached: It was not executed now: these are the results of an earlier run.
         run_id: Identifies the execution, also when it is reused.
+        warning: A few words for the node's status if its parameters may be wrong.
     """
 
     output: Path
@@ -100,6 +101,7 @@ class NotebookResult:
     duration_s: float = 0.0
     cached: bool = False
     run_id: str = ""
+    warning: str = ""
 
 
 @runtime_checkable

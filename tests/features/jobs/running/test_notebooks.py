@@ -183,9 +183,11 @@ async def test_a_run_is_reused_for_another_due_time_only_if_it_does_not_read_it(
 @pytest.mark.asyncio
 async def test_a_forgotten_tag_is_reported_if_a_value_comes_in(notebooks, report):
     report.write_text(report.read_text().replace('"parameters"', ""))
-    warnings = []
+    warnings, statuses = [], []
     for offered in ({"other": 7}, {"n": 7}):
-        await notebooks.run(report, {}, offered=offered, step=StepRun(warn=warnings.append))
+        done = await notebooks.run(report, {}, offered=offered, step=StepRun(warn=warnings.append))
+        statuses.append(done.warning)
+    assert statuses == ["", "inputs ignored: no parameters tag"]
     (warning,) = warnings
     assert "sets n itself and ignores the incoming value" in warning
 

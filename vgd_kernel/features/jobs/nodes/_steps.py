@@ -54,10 +54,11 @@ def handler(ctx: Context, perform: Perform, rows: Sequence[Value]) -> Receive:
             ctx.status("red", "dot", "failed")
             raise
         took = f"{done.duration_s:.1f} s"
-        if done.cached:
-            ctx.status("green", "ring", f"cached ({took})")
+        took = f"cached ({took})" if done.cached else took
+        if done.warning:
+            ctx.status("yellow", "dot", f"{done.warning} · {took}")
         else:
-            ctx.status("green", "dot", took)
+            ctx.status("green", "ring" if done.cached else "dot", took)
         msg["payload"] = done.results
         msg["run"] = {
             "output": str(done.output), "duration": done.duration_s, "cached": done.cached,

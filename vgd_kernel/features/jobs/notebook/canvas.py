@@ -98,13 +98,19 @@ def step_questions(backend: CanvasBackend) -> dict[str, Ask]:
         return backend.folder / Path(name).expanduser()
 
     def parameters(notebook: str) -> list[dict[str, Any]]:
-        """Return the parameters that a notebook declares."""
+        """Return the parameters that a notebook declares.
+
+        Raises:
+            FlowError: The tag seems to be missing. The form shows this in place of the fields.
+        """
         from vgd_kernel.features.jobs.running import notebook_parameters as reader
 
-        declared = reader.notebook_parameters(reader.read_notebook(locate(notebook))) or {}
+        declared = reader.notebook_parameters(data := reader.read_notebook(locate(notebook)))
+        if declared == {} and (names := reader.untagged(data)):
+            raise FlowError(reader.untagged_warning(Path(notebook), names[:5]))
         return [
             {"name": each.name, "default": each.default, "kind": each.kind, "help": each.help}
-            for each in declared.values()
+            for each in (declared or {}).values()
         ]
 
     def copy(node: str) -> str:

@@ -5,7 +5,7 @@ import io
 import json
 import re
 import tokenize
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -69,6 +69,15 @@ def untagged(notebook: Mapping[str, Any]) -> list[str]:
     """Return the names that any cell sets to a constant: likely parameters without the tag."""
     found = (each for source in code_of(notebook) for each in _parse(source).values())
     return list(dict.fromkeys(each.name for each in found if each.default is not None))
+
+
+def untagged_warning(notebook: Path, names: Sequence[str]) -> str:
+    """Return the warning that a notebook ignores values for these names, with the remedy."""
+    return (
+        f"{notebook.name} sets {', '.join(names)} itself and ignores the incoming "
+        f"value{'s' * (len(names) > 1)}, because no cell is tagged '{TAG}'. In JupyterLab, select "
+        f"the cell, open the Property Inspector (the gears on the right) and add the tag '{TAG}'."
+    )
 
 
 def _parse(source: str) -> dict[str, Parameter]:

@@ -39,6 +39,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
     untagged,
+    untagged_warning,
 )
 from vgd_kernel.features.jobs.running.parameters import (
     NOT_FOR_TIMES,
@@ -98,7 +99,7 @@ class Notebooks:
         runs = Path(guard.output_folder or notebook.parent)
         if guard.is_active:
             await asyncio.to_thread(_check, guard, notebook, inputs, output, runs)
-        values, warnings, unset = await asyncio.to_thread(
+        values, warnings, unset, ignored = await asyncio.to_thread(
             self._values, notebook, parameters, offered or {}
         )
         cache = NotebookCache(runs)
@@ -111,6 +112,10 @@ class Notebooks:
             f"To pass the variable, set the parameter to ${{{name}}}."
             for name in filter(step.is_variable, unset)
         )
+        warning = "check parameters in Messages" if warnings else ""
+        if ignored:
+            warning = "inputs ignored: no parameters tag"
+            warnings.append(untagged_warning(notebook, ignored))
         if warnings:
             step.warn(" ".join(warnings))
         key = await asyncio.to_thread(
@@ -142,6 +147,7 @@ class Notebooks:
             result.duration_s,
             before is not None,
             result.id,
+            warning,
         )
 
     def _warn(self, show: Callable[[str], None], text: str) -> None:
@@ -151,10 +157,11 @@ class Notebooks:
 
     def _values(
         self, notebook: Path, explicit: Mapping[str, Any], offered: Mapping[str, Any]
-    ) -> tuple[dict[str, Any], list[str], list[str]]:
-        """Return a notebook's parameters, warnings, and the names that keep their defaults.
+    ) -> tuple[dict[str, Any], list[str], list[str], list[str]]:
+        """Return a notebook's parameters, warnings, and the unset and the ignored names.
 
-        A value is explicit, else offered, else the due time.
+        A value is explicit, else offered, else the due time. Unset parameters keep their defaults.
+        An incoming value is ignored if the notebook sets that name in a cell without the tag.
 
         Raises:
             TargetError: It cannot be read.
@@ -162,20 +169,16 @@ class Notebooks:
         """
         known = notebook_parameters(data := read_notebook(notebook))
         if known is None:
-            return {**offered, **explicit}, [], []
+            return {**offered, **explicit}, [], [], []
         values = {name: value for name, value in offered.items() if name in known} | dict(explicit)
         due = known.get(self._due_parameter)
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
         warnings = [*undeclared(notebook, explicit), *type_warnings(known, values)]
-        warnings += (
-            f"{notebook.name} sets {name} itself and ignores the incoming value. To use it, "
-            "tag the cell 'parameters'."
-            for name in ([] if known else untagged(data))
-            if name in offered or name in explicit
-        )
-        return typed, warnings, [name for name in known if name not in values]
+        constants = [] if known else untagged(data)
+        ignored = [name for name in constants if name in offered or name in explicit]
+        return typed, warnings, [name for name in known if name not in values], ignored
 
     async def _execute(
         self,

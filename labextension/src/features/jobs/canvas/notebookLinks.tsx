@@ -4,6 +4,7 @@ import type { JSX } from 'react';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import { useServices, useLive, useSnapshot } from '../../../canvas/context.js';
 import { textOf, type Entry } from '../../../model/entry.js';
+import type { NodeStatus } from '../../../model/frames.js';
 import { builtinType, type Palette } from '../../../model/palette.js';
 import { reasonOf } from '../../../model/reason.js';
 
@@ -32,12 +33,18 @@ async function open({ host, live }: Scope, entry: Entry, linked: Linked): Promis
   }
 }
 
+/** A yellow dot is a run that ended with a warning; a yellow ring waits for an input. */
+function isEndStatus(status: NodeStatus | null | undefined): boolean {
+  if (status?.fill === 'yellow') return status.shape === 'dot';
+  return status?.fill === 'green' || status?.fill === 'red';
+}
+
 export function NotebookLinks({ id }: { readonly id: string }): JSX.Element | null {
   const { live, host, store, palette } = useServices();
-  const fill = useLive(live, state => state.node(id).status?.fill, `node:${id}`);
+  const hasEnded = useLive(live, state => isEndStatus(state.node(id).status), `node:${id}`);
   const isNotebookNode = isNotebook(palette, store.getSnapshot().byId.get(id));
   if (!isNotebookNode || host.capabilities.parts !== true) return null;
-  return <Links id={id} hasEnded={fill === 'green' || fill === 'red'} />;
+  return <Links id={id} hasEnded={hasEnded} />;
 }
 
 function Links({ id, hasEnded }: { id: string; hasEnded: boolean }): JSX.Element | null {
