@@ -198,6 +198,7 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     jobs.get_by_test_id("job-save").click()
     job = jobs.get_by_test_id("job-umsatz")
     expect(job).to_contain_text("every day")
+    expect(user.area.get_by_test_id("copy-job-umsatz")).to_contain_text("Runs this file")
     assert 15 < user.take_count() <= 20
 
     # A chart is added later; the job runs the saved file.

@@ -18,6 +18,9 @@ export const PALETTE_CHANGED = 'vgd-palette-changed';
  */
 export const SCHEDULING = 'vgd-scheduling';
 
+/** A window event that says that this page has added, changed or removed a job. */
+export const JOBS_CHANGED = 'vgd-jobs-changed';
+
 /** A canvas event that asks the notebook to add and run a cell. The notebook cancels it. */
 export const NEW_CELL = 'vgd-new-cell';
 

@@ -16,7 +16,7 @@ import { reasonOf } from '../../model/reason.js';
 import type { CodeWriter, WriterRequest } from '../../widget/session.js';
 import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
 import { highlightText } from './highlights.js';
-import { JOBS_CHANGED, objectOf, PAGE } from './messages.js';
+import { objectOf, PAGE } from './messages.js';
 import { NotebookCode, type Cursor } from './notebookCode.js';
 
 /** The pause before asking again, while a collaborator's edit is being written. */
@@ -94,10 +94,6 @@ export class FlowCode implements CodeWriter {
     session.doc.ydoc.on('beforeTransaction', ({ origin }) => {
       if (origin === session.doc && this.isActive) this.writing ??= this.drain();
     });
-    const onJobs = (): void => {
-      session.live.take({ kind: 'copies' });
-    };
-    window.addEventListener(JOBS_CHANGED, onJobs, { signal: session.signal });
     session.signal.addEventListener('abort', () => {
       this.stop();
     });

@@ -5,9 +5,6 @@ import { isObject, newId } from '../../model/entry.js';
 /** Identifies this page to kernels, whose messages reach all collaborators. */
 export const PAGE = newId();
 
-/** A window event that says that the form of a job was closed, so that the jobs may differ. */
-export const JOBS_CHANGED = 'vgd-jobs-changed';
-
 export function objectOf(value: unknown): Record<string, unknown> {
   return isObject(value) ? value : {};
 }

@@ -16,6 +16,8 @@ import { useCopies } from './useCopies.js';
 
 const KINDS = { job: 'Job', deployment: 'Deployment' };
 
+const RUNS_FILE = 'Runs this file, which saves itself: your edits change the next run';
+
 export function CopiesBar(): JSX.Element | null {
   const copies = useCopies();
   if (copies.length === 0) return null;
@@ -53,7 +55,7 @@ function Row({ copy }: { copy: Copy }): JSX.Element {
     else live.say('warn', `Remove the ${kind} “${name}” and its history?`, { label: action, run });
   };
   const actions = host.capabilities.schedule === false ? [] : copy.actions;
-  const status = isCurrent === null ? 'Runs the saved file' : isCurrent ? 'Up to date' : 'Outdated';
+  const status = isCurrent === null ? RUNS_FILE : isCurrent ? 'Up to date' : 'Outdated';
   return (
     <li data-testid={`copy-${kind}-${name}`} data-current={isCurrent}>
       <Icon name={kind === 'job' ? 'clock' : 'deploy'} size={13} />

@@ -2,12 +2,13 @@
 
 import { useEffect, useState } from 'react';
 import { useEditor } from '../../../canvas/context.js';
+import { JOBS_CHANGED } from '../../../canvas/host.js';
 import { parseCopies, type Copy } from '../model/copies.js';
 
 /** Debounces the changes of a drag into one request. */
 const PAUSE_MS = 300;
 
-/** How old the list may be when the pointer returns, as from the Jobs panel. */
+/** How old the list may be when the pointer returns, as from a terminal. */
 const MAX_AGE_MS = 2000;
 
 export function useCopies(): readonly Copy[] {
@@ -37,6 +38,7 @@ export function useCopies(): readonly Copy[] {
     };
     const { root } = scope();
     root?.addEventListener('pointerenter', onEnter);
+    window.addEventListener(JOBS_CHANGED, refresh);
     const subscriptions = [
       live.subscribe(refresh, 'copies'),
       store.subscribe(() => {
@@ -48,6 +50,7 @@ export function useCopies(): readonly Copy[] {
       latest += 1;
       clearTimeout(timer);
       root?.removeEventListener('pointerenter', onEnter);
+      window.removeEventListener(JOBS_CHANGED, refresh);
       for (const unsubscribe of subscriptions) unsubscribe();
     };
   }, [isOffered, host, live, store, scope]);

@@ -60,7 +60,8 @@ export function Calendar(): JSX.Element {
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- what the jobs did is to be seen
   }, [store, at, JSON.stringify(known)]);
   const failure = usePolling(store, poll, false);
-  const days = daysOf(month, counted.at === at ? counted.counts : []);
+  const isLoaded = counted.at === at;
+  const days = daysOf(month, isLoaded ? counted.counts : []);
   const day = days.find(({ date }) => date.toDateString() === chosen);
   const turn = (months: number): void => {
     setMonth(new Date(month.getFullYear(), month.getMonth() + months, 1));
@@ -93,8 +94,9 @@ export function Calendar(): JSX.Element {
         </button>
       </header>
       {failure ? <p className="vgd-side-reason">{failure}</p> : null}
-      <Month days={days} chosen={chosen} onChoose={setChosen} />
-      {day ? <DayRuns key={chosen} day={day} /> : null}
+      <Month days={days} isLoaded={isLoaded} chosen={chosen} onChoose={setChosen} />
+      {isLoaded || failure ? null : <p className="vgd-side-empty">Loading runs…</p>}
+      {isLoaded && day ? <DayRuns key={chosen} day={day} /> : null}
       <p className="vgd-side-empty">Calendar times are in {zone}.</p>
     </section>
   );
@@ -102,10 +104,11 @@ export function Calendar(): JSX.Element {
 
 function Month(props: {
   readonly days: readonly Day[];
+  readonly isLoaded: boolean;
   readonly chosen: string;
   readonly onChoose: (day: string) => void;
 }): JSX.Element {
-  const { days, chosen, onChoose } = props;
+  const { days, isLoaded, chosen, onChoose } = props;
   const roving = useRovingFocus(WEEK);
   const today = dayAt(Date.now(), useZone()).toDateString();
   return (
@@ -121,8 +124,8 @@ function Month(props: {
           <button
             key={key}
             type="button"
-            aria-label={dayLabel(day)}
-            title={dayLabel(day)}
+            aria-label={dayLabel(day, isLoaded)}
+            title={dayLabel(day, isLoaded)}
             aria-pressed={key === chosen}
             aria-current={key === today ? 'date' : undefined}
             data-inside={day.inside}
@@ -153,12 +156,12 @@ function marksOf({ counts }: Day): string[] {
     .slice(0, MAX_MARKS);
 }
 
-function dayLabel({ date, counts }: Day): string {
+function dayLabel({ date, counts }: Day, isLoaded: boolean): string {
   const day = date.toLocaleDateString([], { day: 'numeric', month: 'long' });
   const summaries = [...counts].map(
     ([state, count]) => `${count.toLocaleString()} ${state === 'coming' ? 'upcoming' : state}`
   );
-  return `${day}: ${summaries.join(', ') || 'no runs'}`;
+  return isLoaded ? `${day}: ${summaries.join(', ') || 'no runs'}` : day;
 }
 
 /** Limit on both the past and the upcoming runs that are listed for a day. */

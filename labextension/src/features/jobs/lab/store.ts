@@ -3,7 +3,7 @@
 import { createContext, useContext } from 'react';
 import type { JsonObject } from '../../../model/entry.js';
 import { parseJobs, type Job } from '../model/jobs.js';
-import { JOBS_CHANGED } from '../../../lab/cell/messages.js';
+import { JOBS_CHANGED } from '../../../canvas/host.js';
 import { SideStore, useSide, type Requests, type PanelState } from '../../../lab/sidebar/store.js';
 
 /** A job that is being edited. */
@@ -41,7 +41,13 @@ export class JobsStore extends SideStore<JobsFacts> {
   /** Opens the form of a job, or of a new one; null closes it. */
   edit(draft: Draft | null): void {
     this.update({ draft });
-    if (!draft) window.dispatchEvent(new Event(JOBS_CHANGED));
+  }
+
+  /** Also notifies the open canvases, which list their jobs. */
+  override async change(method: string, path: readonly string[], body?: unknown): Promise<unknown> {
+    const answer = await super.change(method, path, body);
+    window.dispatchEvent(new Event(JOBS_CHANGED));
+    return answer;
   }
 
   /** Opens the form of a new job for a notebook or a flow. */
