@@ -8,13 +8,14 @@ from contextlib import closing
 from decimal import Decimal
 from pathlib import Path
 
+import pandas as pd
 import pyarrow as pa
 import pytest
 from pyarrow import parquet
 from typed_tables import COLUMNS, comparable
 
 from vgd_kernel import Flow
-from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
@@ -305,3 +306,49 @@ def test_columns_that_a_step_does_not_name_keep_their_types_and_values(type, fie
         expected = table[name].take(result["id"])
         assert result[name].type == expected.type, name
         assert comparable(result[name].to_pylist()) == comparable(expected.to_pylist()), name
+
+
+def written(name, columns, **style):
+    return write(pd.DataFrame(columns), name, Style(**style), LocalPublishing(), Options())
+
+
+@pytest.mark.parametrize("name", ["t.parquet", "t.feather"])
+def test_times_of_day_keep_their_offsets(name):
+    texts = ["10:00:00", "10:00:00+02:00", "10:00:00-05:00"]
+    times = [*map(datetime.time.fromisoformat, texts)]
+    columns = {"t": times, "nested": [[x] for x in times], "plain": times[:1] * 3}
+    assert [text.split('"')[1] for text in written(name, columns)] == ["t", "nested"]
+    table = to_arrow(read_table(name, Options()).frame).to_pydict()
+    assert table == {**columns, "t": texts, "nested": [[x] for x in texts]}
+
+
+@pytest.mark.parametrize("appends", [False, True])
+def test_sqlite_tables_whose_names_differ_in_case_stay_apart(appends):
+    names = {"north": "north", "North": "North (2)", "North (2)": "North (2) (2)", "a*/": "a*/"}
+    for sheet, table in [*names.items()] * 2:
+        warnings = written("m.db", {"v": [sheet]}, sheet=sheet, appends=appends)
+        assert [f'"{table}"' in text for text in warnings] == [True] * (sheet != table)
+    with closing(sqlite3.connect("m.db")) as database:
+        for sheet, table in names.items():
+            assert database.execute(f'SELECT v FROM "{table}"').fetchall() == [(sheet,)] * (
+                1 + appends
+            )
+
+
+def test_an_older_sqlite_table_is_found_in_any_case():
+    with closing(sqlite3.connect("m.db")) as database:
+        database.execute("CREATE TABLE Sales (v INTEGER)")
+        assert not written("m.db", {"v": [1]}, sheet="sales", appends=True)
+        with pytest.raises(TableError, match="apart from case"):
+            written("m.db", {"v": [1], "V": [2]}, sheet="sales", appends=True)
+        assert database.execute("SELECT v FROM Sales").fetchall() == [(1,)]
+
+
+def test_a_shortened_sheet_name_is_reported_exactly():
+    [warning] = written("m.xlsx", {"v": [1]}, sheet="Charging sessions Berlin Mitte 2026-01")
+    assert '"Charging sessions Berlin Mitte " (with the final space)' in warning
+
+
+def test_lists_without_items_get_a_warning_in_parquet():
+    [warning] = written("t.parquet", {"tags": [[], None]})
+    assert '"tags" got Parquet\'s item type null' in warning

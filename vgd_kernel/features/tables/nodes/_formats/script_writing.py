@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import datetime
+import itertools
 import json
 import re
 import sqlite3
@@ -122,13 +123,32 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
             )
 
 
+def table_for(name: str, database: sqlite3.Connection) -> str:
+    """Return a table name that differs from those written for other names, ignoring case.
+
+    A comment in each table's definition has the name that was asked for.
+    """
+    query = "SELECT sql FROM sqlite_master WHERE type = 'table' AND name = ? COLLATE NOCASE"
+    table, numbers = name, itertools.count(2)
+    while row := database.execute(query, [table]).fetchone():
+        note = re.search(r'/[*] sheet ("[^/]*") [*]/', row[0])
+        owner = json.loads(note[1]) if note else name
+        is_renamed = not re.fullmatch(rf"{re.escape(owner)}( \(\d+\))?", table, re.IGNORECASE)
+        if owner == name or is_renamed:
+            break
+        table = f"{name} ({next(numbers)})"
+    return table
+
+
 def write_rows(
     frame: pd.DataFrame, database: sqlite3.Connection, table: str, *, appends: bool = False
 ) -> list[str]:
     """Fill a table in one transaction, unlike ``to_sql``, and return warnings."""
-    frame, table = as_objects(plain(frame)), sql_name(table)
+    frame, sheet = as_objects(plain(frame)), table
     if frame.columns.empty:
         raise ValueError("the incoming table is empty and has no columns")
+    if len({name.encode().lower() for name in frame.columns}) < frame.shape[1]:
+        raise ValueError("two columns have the same name, apart from case. Rename one of them")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
     contents = {name: pd.api.types.infer_dtype(frame[name]) for name in frame.columns}
     types = {n: {"bytes": "BLOB", "date": "DATE"}.get(x, "TEXT") for n, x in contents.items()}
@@ -138,15 +158,22 @@ def write_rows(
         for row in zip(*(cells_of(cells) for _, cells in frame.items()), strict=True)
     )
     database.execute("BEGIN IMMEDIATE")
+    table, notes = sql_name(table_for(sheet, database)), []
+    if table != sql_name(sheet):
+        notes.append(
+            f"The table is named {table}, because SQLite ignores the case of names, and the file "
+            f"has another table like {sql_name(sheet)}. Choose another name."
+        )
     if not appends:
         database.execute(f"DROP TABLE IF EXISTS {table}")
-    database.execute(f"CREATE TABLE IF NOT EXISTS {table} ({', '.join(columns)})")
-    as_text = []
+    owner = json.dumps(sheet).replace("/", r"\u002f")
+    definition = f"/* sheet {owner} */ ({', '.join(columns)})"
+    database.execute(f"CREATE TABLE IF NOT EXISTS {table} {definition}")
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
             if stored == "TEXT" and contents[own] == "decimal":
-                as_text.append(
+                notes.append(
                     f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
                     f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
                 )
@@ -154,7 +181,7 @@ def write_rows(
     rows, warnings = with_stored_time_format(rows, database, table, times)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
-    return warnings + as_text
+    return warnings + notes
 
 
 def refuse_other_sheets(path: str, title: str) -> None:

@@ -71,6 +71,9 @@ from vgd_kernel.system.sqlite import opened
 _READ_ONLY_SUFFIXES = (".xls", ".xlsb", ".xlsm", ".ods")
 _NO_LABELS = "Row labels such as {} are not written. To keep them, call reset_index() first."
 
+_SET_TYPE = 'Set a type in "read table" or "clean table", or with CAST in "sql".'
+_AS_TEXT = "Column {} was written as text, because times of day in {} have no UTC offsets."
+
 _UPDATE_LOCK = threading.Lock()
 """Held while a file is read, changed and replaced, so that no node undoes another's work."""
 
@@ -132,6 +135,11 @@ def write(
     has_labels = len(frame) and frame.index.dtype.kind not in "iu" and not any(frame.index.names)
     lost = [_NO_LABELS.format(quoted(frame.index[0]))] if has_labels else []
     frame, configured, style, shown = plain(frame), style, style.of(name), without_secrets(name)
+    if style.format in ("parquet", "feather"):
+        texts = arrow_columns.zoned_times(frame)
+        lost += [_AS_TEXT.format(quoted(label), style.format.title()) for label in texts]
+        for label, column in texts.items():
+            frame[label] = column
     is_update = style.appends or style.format in ("excel", "sqlite")
     store = partial(_store, frame, style, configured)
     if not frame.columns.is_unique:
@@ -145,7 +153,14 @@ def write(
     if style.format == "parquet" and not style.appends:
         empty = (name for name, x in frame.items() if x.dtype == object and not x.count())
         if names := [str(name) for name in empty if not arrow_columns.is_empty_text(frame, name)]:
-            lost.append(f"Without values or a type, {listed(names)} got Parquet's type null.")
+            lost.append(
+                f"Without values or a type, {listed(names)} got Parquet's type null. {_SET_TYPE}"
+            )
+        if names := [str(name) for name, x in frame.items() if _has_only_empty_lists(x)]:
+            lost.append(
+                f"Without items, the lists in {listed(names)} got Parquet's item type null. "
+                "To keep one type, convert them to text."
+            )
     try:
         with ExitStack() as locks:
             if is_update:
@@ -181,6 +196,11 @@ def write(
         if isinstance(error, pa.ArrowNotImplementedError) and style.format == "parquet":
             reason = next(_parquet_type_errors(frame), reason)
         raise TableError(f"Could not write {shown}: {reason}.") from error
+
+
+def _has_only_empty_lists(column: pd.Series[Any]) -> bool:
+    is_objects = column.dtype == object
+    return is_objects and pa.infer_type(column.to_numpy(), from_pandas=True) == pa.list_(pa.null())
 
 
 def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
@@ -256,7 +276,9 @@ def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
             old, new = (parquet.read_schema(path) for path in (before, target))
             return [
                 f"Column {quoted(a.name)} is {b.type}, but {a.type} in {before.name}, so other "
-                'programs may misread the files together. Give it a fixed type, as in "read table".'
+                f"programs may misread the files together. {_SET_TYPE}"
+                + ' In "sql", Exact decimals keeps decimals.'
+                * ("decimal" in f"{a.type}{b.type}")
                 for a, b in (zip(old, new, strict=True) if old.names == new.names else ())
                 if str(a.type).replace("large_", "") != str(b.type).replace("large_", "")
             ]
@@ -365,8 +387,8 @@ def _store(
         title = title_for(configured.sheet, titles)
         if title != configured.sheet:
             warnings.append(
-                f"The sheet is named {quoted(title)}, because Excel allows 31 characters and "
-                "ignores their case. Choose another name."
+                f'The sheet is named "{title}"{" (with the final space)" * title.endswith(" ")}, '
+                "because Excel allows 31 characters and ignores their case. Choose another name."
             )
         is_change = exists and zipfile.is_zipfile(old)
         if is_change:

@@ -6,6 +6,7 @@ former types in its ``attrs``, so that they can be restored.
 
 from __future__ import annotations
 
+import datetime
 import json
 import re
 from typing import Any
@@ -114,11 +115,52 @@ def stored_nans(column: Any) -> Any:
     return mask if mask.any() else None
 
 
+def offsets_as_text(cells: Any) -> list[Any]:
+    """Return Python objects with their times of day as text; [] unless one has a UTC offset.
+
+    Arrow's times would drop the offsets.
+    """
+    import pyarrow as pa
+
+    try:
+        if "time64" not in str(pa.infer_type(cells, from_pandas=True)):
+            return []
+    except (pa.ArrowException, TypeError, OverflowError):  # the conversion will report it
+        return []
+    zones = []
+
+    def spelled(cell: Any) -> Any:
+        if isinstance(cell, dict):
+            return {key: spelled(item) for key, item in cell.items()}
+        if isinstance(cell, list | tuple | np.ndarray):
+            return [spelled(item) for item in cell]
+        if isinstance(cell, datetime.time):
+            zones.append(cell.tzinfo)
+            is_named = cell.tzinfo and cell.utcoffset() is None  # without a date, it has no offset
+            return f"{cell} {cell.tzinfo}" if is_named else cell.isoformat()
+        return cell
+
+    texts = [spelled(cell) for cell in cells]
+    return texts if any(zones) else []
+
+
+def zoned_times(frame: Any) -> dict[Any, Any]:
+    """Return the columns that `offsets_as_text` changes, in their new form."""
+    columns = {}
+    for name, column in frame.items():
+        is_objects = getattr(column.dtype, "categories", column).dtype == object
+        if is_objects and (texts := offsets_as_text(column.to_numpy(object))):
+            columns[name] = pd.Series(texts, frame.index)
+    return columns
+
+
 def to_arrow(frame: Any, schema: Any = None) -> Any:
     """Return the Arrow table to be written; no type depends on the size of the values."""
     import pyarrow as pa
 
     frame = frame.copy(deep=False)
+    for name, texts in zoned_times(frame).items():
+        frame[name] = texts
     frame.attrs.pop(ARROW_TYPES, None)
     notes = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
     strings = {name: kind for name, kind in notes.items() if "string" in kind}
@@ -128,6 +170,8 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
         is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()
         if pa.types.is_decimal128(field.type) and column.dtype == object:
             cells = table[at].cast(pa.decimal128(38, field.type.scale))
+        elif str(field.type).startswith("list<item: decimal128") and column.dtype == object:
+            cells = table[at].cast(pa.list_(pa.decimal128(38, field.type.value_type.scale)))
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
         elif pa.types.is_dictionary(field.type) and schema is None:
