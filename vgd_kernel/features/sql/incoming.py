@@ -250,12 +250,12 @@ def _count_keys(cells: list[Any]) -> int:
 def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     import pyarrow
 
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, offsets_as_text
+
     if isinstance(table, list):
         names = dict.fromkeys(name for row in table for name in row)
         pairs = [(x, [native_value(scalar(row.get(x)), zone=None) for row in table]) for x in names]
     elif hasattr(table, "itertuples"):
-        from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared
-
         table = as_declared(table)
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())
@@ -270,8 +270,8 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         try:
             is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
             first, type = None if is_arrow else _first_object(cells), None
-            if isinstance(first, time) and first.tzinfo:  # Arrow's times would drop it
-                cells = [x.isoformat() if isinstance(x, time) else x for x in cells]
+            if isinstance(first, time | list | dict):
+                cells = offsets_as_text(cells) or cells
             elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
                 cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
             array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)
@@ -284,7 +284,8 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
             labels: Any = array.to_pandas() if is_arrow else cells
             array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
         if pyarrow.types.is_dictionary(array.type):
-            array = array.cast(array.type.value_type)
+            has_type = array.type.value_type != pyarrow.null()  # pandas has none without labels
+            array = array.cast(array.type.value_type if has_type else pyarrow.string())
         if array.type == pyarrow.float16():  # no database has it
             array = array.cast(pyarrow.float32())
         if re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):

@@ -39,7 +39,7 @@ from vgd_kernel.features.sql.postgres_parameters import (
     takes_json,
     with_intervals,
 )
-from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.results import ARRAY_OF, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
 from vgd_kernel.features.tables.stored_times import fits_float
@@ -66,6 +66,11 @@ _MYSQL_READ_ONLY = 1792
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 4: "FLOAT", 11: "TIME", 245: "JSON"}  # by code (and length)
+_MYSQL_PLAIN_TYPES = {
+    **dict.fromkeys((1, 2, 3, 8, 9, 13), "BIGINT"), 5: "DOUBLE", 7: "TIMESTAMP", 10: "DATE",
+    12: "TIMESTAMP", 16: "BLOB",
+}  # fmt: skip
+_MYSQL_DECIMAL, _MYSQL_STRINGS, _MYSQL_BINARY = 246, range(247, 256), 63  # the last is a charset
 _NO_ZONES = "This server's times have no zone. Convert them to UTC without a zone, or to text."
 _UNTYPED = (
     "(An empty incoming column is text, and codes may have been read as numbers. PostgreSQL "
@@ -109,11 +114,14 @@ _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), 
     WHERE attrelid = to_regclass(%s) AND attnum > 0"""
 
 
-_CHAR, _NUMERIC = 1042, 1700  # type OIDs
+_CHAR = 1042  # a type OID
 _PLAIN_TYPES = {
-    16: "BOOLEAN", 20: "BIGINT", 21: "BIGINT", 23: "BIGINT", 25: "TEXT", 700: "DOUBLE",
-    701: "DOUBLE", 1043: "TEXT", 1082: "DATE", 1114: "TIMESTAMP", 1231: "ARRAY OF DECIMAL",
+    "bool": "BOOLEAN", "int2": "BIGINT", "int4": "BIGINT", "int8": "BIGINT", "oid": "BIGINT",
+    "float4": "DOUBLE", "float8": "DOUBLE", "json": "", "jsonb": "", "record": "",
+    **{x: x.upper() for x in ("date", "time", "timestamp", "interval", "bytea", "uuid")},
 }  # fmt: skip
+"""PostgreSQL's types by name; "" if the values decide. The others are returned as text."""
+
 _INTERVALS, _JSON = (1186, 1187), (114, 199, 3802, 3807)  # with their arrays
 _QUOTED_JSON = re.compile(rb'\s*"\s*(-?\d[\d.eE+-]*\s*"|(true|false|null)\s*"|[\[{]|\\")')
 _LONG_FRACTION = re.compile(rb'(?<![\w."-])-?(?=[\d.]{17})\d+\.\d+(?![\w."])')
@@ -290,13 +298,15 @@ class ServerDriver:
                     fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
                 description = result.cursor.description
+                fields = getattr(getattr(result.cursor, "_result", None), "fields", ())  # PyMySQL's
                 fetched.columns = self._names(list(result.keys()), statement, fetched.warnings)
                 is_call = is_mysql and not statement.is_query  # it may have several results
                 fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
                 while is_call and result.cursor.nextset():  # closing would swallow a later error
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
-                fetched.declared = list(_odd_types(description, fetched.rows, is_mysql=is_mysql))
+                types = _odd_types(description, fetched.rows, fields, is_mysql=is_mysql)
+                fetched.declared = list(types)
         if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
             for at, name in enumerate(fetched.columns):
                 decimals = (row[at] for row in fetched.rows if type(row[at]) is Decimal)
@@ -328,7 +338,8 @@ class ServerDriver:
                 fetched.rows = cursor.fetchmany(most)
                 names = [column.name for column in columns]
                 fetched.columns = self._names(names, statement, fetched.warnings, raw)
-                fetched.declared = [declared_type(raw, at) for at in range(len(names))]
+                zone = str(cursor.connection.info.timezone)
+                fetched.declared = [declared_type(raw, at, zone) for at in range(len(names))]
             return fetched
 
     def _names(
@@ -649,16 +660,23 @@ def _one_line(error: object) -> str:
     return " ".join(str(error).partition("\nLINE ")[0].split())
 
 
-def _odd_types(description: Sequence[Any], rows: Sequence[Any], *, is_mysql: bool) -> Iterator[str]:
-    """Yield the types that differ from other databases; MariaDB reports JSON as LONGTEXT."""
-    for at, (_, code, _, length, *_) in enumerate(description):
+def _odd_types(
+    description: Sequence[Any], rows: Sequence[Any], fields: Sequence[Any], *, is_mysql: bool
+) -> Iterator[str]:
+    """Yield `Fetched.declared` for drivers other than psycopg; MariaDB reports JSON as LONGTEXT."""
+    for at, (_, code, _, length, _, scale, *_) in enumerate(description):
         cells = (str(row[at]) for row in rows)
         if not is_mysql:  # 1042 is PostgreSQL's CHAR(n)
             yield "CHAR" if code == 1042 and any(x.endswith(" ") for x in cells) else ""
         elif length >= 2**30 and any(x.startswith(("{", "[")) for x in cells):
             yield "JSON"
+        elif code == _MYSQL_DECIMAL:
+            yield f"DECIMAL(38, {scale})"
+        elif code in _MYSQL_STRINGS and at < len(fields):
+            yield "BLOB" if fields[at].charsetnr == _MYSQL_BINARY else "TEXT"
         else:
-            yield _MYSQL_TYPES.get(code) or _MYSQL_TYPES.get((code, length), "")
+            odd = _MYSQL_TYPES.get(code) or _MYSQL_TYPES.get((code, length))
+            yield odd or _MYSQL_PLAIN_TYPES.get(code, "")
 
 
 def _bound(value: Any, dialect: str) -> Any:
@@ -671,13 +689,10 @@ def _bound(value: Any, dialect: str) -> Any:
     return as_json(value) if is_json or isinstance(value, Mapping) else value
 
 
-def declared_type(result: Any, at: int) -> str:
+def declared_type(result: Any, at: int, zone: str) -> str:
     """Return a psycopg column's `Fetched.declared`: its type, or a marker of altered values."""
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
-    if oid == _NUMERIC and result.ftable(at):  # it is stored, so it is no quotient
-        scale = (result.fmod(at) - 4) & 0xFFFF  # too large if it is negative or not declared
-        return f"DECIMAL(38, {scale})" if scale <= 38 else "DECIMAL"
     if oid == _CHAR and any(cell.endswith(b" ") for cell in cells):
         return "CHAR"
     if oid in _INTERVALS and any(b"mon" in cell or b"year" in cell for cell in cells):
@@ -687,4 +702,20 @@ def declared_type(result: Any, at: int) -> str:
             return "JSON STRING"
         if not all(fits_float(Decimal(x.decode())) for x in _LONG_FRACTION.findall(cell)):
             return "JSON DECIMAL"
-    return _PLAIN_TYPES.get(oid, "")
+    return _type_by_oid(oid, result.fmod(at), zone, is_stored=bool(result.ftable(at)))
+
+
+@lru_cache(256)
+def _type_by_oid(oid: int, modifier: int, zone: str, *, is_stored: bool) -> str:
+    from psycopg.postgres import types
+
+    if (type := types.get(oid)) is None:  # such as an enum
+        return "TEXT"
+    prefix = ARRAY_OF * (oid == type.array_oid)
+    if type.name == "timestamptz":
+        return f"{prefix}TIMESTAMPTZ {zone}"
+    if type.name != "numeric":
+        return prefix + _PLAIN_TYPES.get(type.name, "TEXT")
+    name = "DECIMAL" if is_stored or prefix else "NUMERIC"  # the latter may be a quotient
+    scale = (modifier - 4) & 0xFFFF  # too large if it is negative or not declared
+    return f"{prefix}{name}(38, {scale})" if scale <= 38 else prefix + name

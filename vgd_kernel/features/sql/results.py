@@ -10,6 +10,7 @@ from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 from itertools import repeat, takewhile
 from typing import Any
+from uuid import UUID
 
 from vgd_kernel.features.sql.model import Database, Result, SqlError
 from vgd_kernel.features.tables.stored_times import fits_float
@@ -23,6 +24,12 @@ _AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in t
 _USE_FRAME = "Set Result to a DataFrame to keep its type."
 _NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
 _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
+_TOO_LONG = "decimals, because a value has more digits than a float. For the same type every time, "
+_USE_EXACT = "turn on Exact decimals (exact_decimals=True)."
+_NO_SCALE = (
+    "decimals with 9 places, because it has neither values nor a declared scale. For the same "
+    "type every time, CAST it, for example AS DECIMAL(38, 2)."
+)
 _CHANGES = {
     "MONTHS": "has months, which become 30 days each (a year, 360 or 365)",
     "TIME OFFSET": "has times of day with UTC offsets, which are dropped",
@@ -126,7 +133,9 @@ class Fetched:
         if not isinstance(rows, list):
             return list(rows.columns)
         declared = (database.engine == "sqlite" and self.declared) or [""] * len(self.columns)
-        return [restored([row[at] for row in rows], type) for at, type in enumerate(declared)]
+        cells = [restored([row[at] for row in rows], type) for at, type in enumerate(declared)]
+        cells[: len(self.declared)] = map(_typed_if_empty, cells, self.declared, repeat(database))
+        return cells
 
     def result(self, database: Database) -> Result:
         """Return it in the shape that the node asks for."""
@@ -142,13 +151,12 @@ class Fetched:
             shaped = _arrow(columns, self._columns_of(rows, database)) if is_list else rows
         else:
             cells = self._columns_of(rows, database)
-            cells[: len(self.declared)] = map(
-                _typed_if_empty, cells, self.declared, repeat(database)
-            )
             shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
         warnings = sorted(self.warnings)
+        if database.output == "dataframe":
+            warnings += _unstable_types(shaped, self.declared, database)
         if database.engine == "sqlite" and database.output == "dataframe" and not database.zone:
             warnings += [
                 f'Column "{name}" has UTC offsets of several time zones, so it is returned in UTC.'
@@ -171,6 +179,18 @@ class Fetched:
                 warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
+
+
+def _unstable_types(frame: Any, declared: Sequence[str], database: Database) -> Iterator[str]:
+    """Yield a warning for each numeric column that other rows would give another type."""
+    for at, (name, column) in enumerate(frame.items() if database.exact_decimals else ()):
+        if "DECIMAL" in declared[at : at + 1] and not column.count():
+            yield f'Column "{name}"{RETURNED_AS}{_NO_SCALE}'
+    for name, column in frame.items() if not database.exact_decimals else ():
+        cells = column if column.dtype == object else ()
+        first = next((cell for cell in cells if cell is not None), None)
+        if type(first) is Decimal:
+            yield f'Column "{name}"{RETURNED_AS}{_TOO_LONG}{_USE_EXACT}'
 
 
 def plain(value: Any) -> Any:
@@ -231,10 +251,13 @@ def _distinct(columns: Sequence[str]) -> list[str]:
 def _arrow(columns: Sequence[str], cells: Sequence[list[Any]]) -> Any:
     import pyarrow
 
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import offsets_as_text
+
     arrays = {}
-    for index, name in enumerate(columns):
+    for name, column in zip(columns, cells, strict=True):
         try:
-            arrays[name] = pyarrow.array(cells[index])
+            is_list = isinstance(column, list)
+            arrays[name] = pyarrow.array(offsets_as_text(column) or column) if is_list else column
         except (pyarrow.ArrowException, OverflowError) as error:
             raise SqlError(
                 f"Column {name} cannot be converted to a single Arrow type ({error}). CAST it in "
@@ -270,10 +293,17 @@ _QUOTIENT_SCALE = 12
 """PostgreSQL gives averages and quotients this many decimal places, or more."""
 
 _NATIVE_TYPES = frozenset({int, float, str, bytes, bool, date, datetime, time, timedelta, Decimal})
-_EMPTY = {
-    r"\w*INT(EGER)?$": "int64", "DOUBLE|REAL|DECIMAL": "double", "TEXT|(VAR)?CHAR": "large_string",
-    "BOOLEAN$": "bool", "DATE$": "date32", "TIMESTAMP$": "timestamp[us]",
+_SAMPLES = {
+    r"\w*INT(EGER|\d)?( ?\(\d+\))?$": 1, "DOUBLE|REAL|FLOAT": 0.5, "BOOLEAN$": True,
+    r"TEXT|CLOB|N?(VAR)?CHAR|JSON$": "", "BYTEA|BLOB": b"", "UUID$": UUID(int=0),
+    "DATE$": date(2000, 1, 1), "(TIMESTAMP|DATETIME)$": datetime.fromisoformat("2000-01-01"),
+    "TIMESTAMPTZ": datetime(2000, 1, 1, tzinfo=UTC), "TIME$": time(), "INTERVAL$": timedelta(),
 }  # fmt: skip
+"""A value of each declared type. A column without values gets the type that this one would get."""
+
+_MYSQL_SAMPLES = {"BOOLEAN": 1, "TIME": timedelta()}
+_DECIMAL = re.compile(r"(?:DECIMAL|NUMERIC)\D*\d+, ?([12]?\d|3[0-8])\)|DECIMAL$")
+ARRAY_OF = "ARRAY OF "
 _PARSERS: dict[str, Callable[[Any], Any]] = {
     "DATE": date.fromisoformat,
     "TIME": time.fromisoformat,
@@ -297,18 +327,37 @@ def restored(cells: list[Any], declared: str) -> list[Any]:
         return cells
 
 
-def _typed_if_empty(cells: Any, declared: str, database: Database) -> Any:
+def _sample(declared: str, database: Database) -> Any:
+    """Return a value of a declared type, or None if the type is unknown."""
+    if declared.startswith(ARRAY_OF):
+        item = _sample(declared.removeprefix(ARRAY_OF), database)
+        return None if item is None else [item]
+    if match := _DECIMAL.match(declared):
+        return Decimal(0).scaleb(-int(match[1] or 9))  # without a scale, only values have one
+    if database.dialect == "mysql" and declared in _MYSQL_SAMPLES:
+        return _MYSQL_SAMPLES[declared]
+    return next((value for start, value in _SAMPLES.items() if re.match(start, declared)), None)
+
+
+def _typed_if_empty(cells: list[Any], declared: str, database: Database) -> Any:
     """Give an all-NULL column its declared type, so that the type does not depend on the data."""
+    if any(cell is not None for cell in cells):
+        return cells
+    if (sample := _sample(declared.upper(), database)) is None:
+        return cells
     import pyarrow
 
-    kind = next((kind for start, kind in _EMPTY.items() if re.match(start, declared.upper())), "")
-    if match := re.match(r"(?i)(?:DECIMAL|NUMERIC)\D*\d+, ?([12]?\d)\)", declared):
-        exact = pyarrow.decimal128(38, scale := int(match[1]))
-        kind = "int64" if not scale else exact if database.exact_decimals else "double"
-    elif declared == "DECIMAL" and database.exact_decimals:  # only values would have a scale
-        kind = pyarrow.decimal128(38, 9)
-    is_empty = kind and isinstance(cells, list) and all(cell is None for cell in cells)
-    return pyarrow.nulls(len(cells), kind) if is_empty else cells
+    if database.output == "arrow":
+        kind = pyarrow.array([sample]).type
+    else:
+        from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
+
+        frame = _series([sample], plain, database.exact_decimals).to_frame("sample")
+        [kind] = to_arrow(frame).schema.types
+    if zone := declared.partition("TIMESTAMPTZ ")[2]:  # that of the session
+        kind = pyarrow.timestamp("us", zone)
+        kind = pyarrow.list_(kind) if declared.startswith(ARRAY_OF) else kind
+    return pyarrow.nulls(len(cells), kind)
 
 
 def frame_of(
@@ -329,6 +378,9 @@ def frame_of(
     for name, column in zip(names, columns, strict=True):
         if isinstance(column, list):
             series[name] = _series(column, plain, exact_decimals)
+        elif types.is_decimal(column.type) and column.null_count == len(column):
+            dtype = "Int64" if not column.type.scale else object if exact_decimals else float
+            series[name] = pd.Series([None] * len(column), dtype=dtype)
         elif types.is_decimal(column.type):
             cells = column.to_pylist()  # DuckDB divides in floats, so all digits are data
             series[name] = _series(cells, plain, exact_decimals or not all(map(fits_float, cells)))

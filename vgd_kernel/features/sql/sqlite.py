@@ -31,6 +31,7 @@ from vgd_kernel.features.sql.sqlite_times import (
     COLLATE,
     COLLATION,
     SPELLED,
+    Column,
     Rewriter,
     columns_in,
     compare_times,
@@ -63,6 +64,9 @@ _COLUMNS = r"""SELECT t.name, c.name, c.type FROM pragma_table_list t, pragma_ta
     ORDER BY t.name, c.cid"""
 _REFERRERS = """SELECT t.name, k."from" FROM pragma_table_list t, pragma_foreign_key_list(t.name) k
     WHERE k."table" = ?1 COLLATE NOCASE AND t.name != ?1 COLLATE NOCASE"""
+_OTHER_OFFSET = """SELECT 1 FROM {table}
+    WHERE substr({name}, -5) != '00:00' AND substr({name}, -6) GLOB '[-+]??:??'"""
+_RECHECKED_ROWS = 2000  # the newest ones, which may have been updated
 _FRACTIONAL = re.compile(r"(DECIMAL|NUMERIC)(?! REAL|.*, ?0\))")
 _DIVIDED = re.compile(r"(?<!\. 0 \*) (\w+) (?:\) )?/(?! \d+ \.| cast)")
 _WHOLE = 'SQLite divides whole values of "{0}" as integers (7.00 / 2 is 3). Write 1.0 * {0}.'
@@ -80,6 +84,7 @@ class SqliteDriver:
         """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
+        self._utc_rows: dict[tuple[Column, object], int] = {}  # the last rowid that was checked
         self._rewritten: dict[tuple[str, ...], tuple[str, Sequence[Any], set[str]]] = {}
 
     def connect(self) -> None:
@@ -166,7 +171,7 @@ class SqliteDriver:
         if statement.verb not in _USES_ROWS and not (_COPIES.match(sql) or _VIEW.match(sql)):
             return sql, (), set()
         local = with_local_times(sql) if self._zone else sql
-        rewriter = Rewriter(local, columns := columns_in(sql, connection))
+        rewriter = Rewriter(local, columns := columns_in(sql, connection), self._has_offsets)
         text = rewriter.rewritten(values) or local
         times = (x.name.lower() for x in columns if x.time or x.type == "TIME")
         warnings = time_warnings(statement, values, times, "sqlite")
@@ -185,6 +190,26 @@ class SqliteDriver:
                 text = sql if is_schema else local
                 warnings.add(_AS_TEXT.format(", ".join(sorted(rewriter.names)) or "its tables"))
         return self._rewritten.setdefault(key, (text, described, warnings))
+
+    def _has_offsets(self, column: Column) -> bool:
+        """Return whether a column has offsets other than UTC's; old rows are read only once."""
+        execute, name = self._connection.execute, quoted(column.name)
+        table = f"{quoted(column.schema)}.{quoted(column.table)}"
+        query = _OTHER_OFFSET.format(table=table, name=name)
+        try:
+            last = execute(f"SELECT max(_rowid_) FROM {table}").get  # noqa: S608 - quoted
+        except apsw.SQLError:  # a view, or WITHOUT ROWID
+            last = None
+        key = column._replace(time=""), repr(self.schema_version(()))
+        if last is not None and key in self._utc_rows:
+            query += f" AND _rowid_ > {min(self._utc_rows[key], last) - _RECHECKED_ROWS}"
+        if execute(f"{query} LIMIT 1").fetchall():
+            self._utc_rows.pop(key, None)
+            return True
+        if last is not None:
+            self._utc_rows = {x: row for x, row in self._utc_rows.items() if x[1] == key[1]}
+            self._utc_rows[key] = last
+        return False
 
     def execute_many(self, statement: Statement, rows: Sequence[Sequence[Any]]) -> int | None:
         connection, self._refused, changed = self._connection, "", 0

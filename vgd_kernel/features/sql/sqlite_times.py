@@ -7,7 +7,7 @@ format. It compares with a collation only where formats differ, because that pre
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from datetime import datetime
 from itertools import accumulate, pairwise
 from typing import Any, NamedTuple
@@ -36,6 +36,7 @@ _COMPARES = re.compile(
 _BY_COLUMN = re.compile(r"\b(?:using|natural|union|except|intersect|with)\b|(?:from|join) \(")
 _COMPUTES = re.compile(r"\b(?:(date|datetime|strftime|substr) \(|current_(date|timestamp)\b)")
 _LOCAL_OFFSET = re.compile(r":[\d.]+[-+](?!00:00)\d\d:\d\d$")
+_UTC_OFFSET = re.compile(r":[\d.]+(Z|[-+]00:00)$")
 _ORDERED = re.compile(
     r"\b(?:(?:min|max) \(|order by(?: (?:(?!select )[^\s()]+ |\( [^()]*\) )*,)?) (?:\S+ \. )?$"
 )
@@ -99,7 +100,14 @@ def columns_in(sql: str, connection: Any) -> list[Column]:
 class Rewriter:
     """Adds text around the tokens of one statement."""
 
-    def __init__(self, sql: str, columns: Sequence[Column]) -> None:
+    def __init__(
+        self,
+        sql: str,
+        columns: Sequence[Column],
+        has_offsets: Callable[[Column], bool] = lambda _: False,
+    ) -> None:
+        """``has_offsets`` returns whether a column that starts in UTC has other offsets too."""
+        self._has_offsets = has_offsets
         tokens = [" " if x.startswith(("--", "/*")) else x for x in tokens_of(sql, "sqlite")]
         self._parts, self._columns = [*tokens, " "], columns
         self._places = [at for at, x in enumerate(self._parts) if x.strip()] + [len(tokens)]
@@ -165,12 +173,19 @@ class Rewriter:
 
     def _order(self) -> None:
         """Collate local times where they are ordered; as text, a repeated hour is out of order."""
-        names = {x.name.lower() for x in self._times if _LOCAL_OFFSET.search(x.time or "")}
+        names = {x.name.lower() for x in self._times}
         for at, word in enumerate(self._words if names else ()):
             is_column = unquoted(word) in names and self._words[at + 1] not in ("(", ".", "collate")
-            if is_column and _ORDERED.search(" ".join([*self._words[:at], ""])):
+            is_ordered = is_column and _ORDERED.search(" ".join([*self._words[:at], ""]))
+            columns = (x for x in self._times if x.name.lower() == unquoted(word))
+            if is_ordered and any(map(self._is_local, columns)):
                 self._wrap(0, "", at, COLLATE)
                 self.names.add(unquoted(word))
+
+    def _is_local(self, column: Column) -> bool:
+        if _UTC_OFFSET.search(column.time or ""):  # as in London's winter
+            return self._has_offsets(column)
+        return bool(_LOCAL_OFFSET.search(column.time or ""))
 
     def _compare(self, values: Sequence[Any]) -> None:
         """Add the collation to values and columns that are compared with another time format."""

@@ -4,13 +4,16 @@ import json
 import re
 from datetime import UTC, date, datetime
 from decimal import Decimal
+from random import Random
 from uuid import UUID
 
 import numpy as np
 import pandas as pd
+import pyarrow as pa
 import pytest
 from mariadb_server import mariadb
 from postgres_server import PASSWORD
+from pyarrow import parquet
 from sql_nodes import NUMBERS, Desk, call, send_all
 from typed_tables import changed_columns, typed_table
 from waiting import wait_until
@@ -993,8 +996,10 @@ def test_a_special_type_that_changes_a_value_is_named(desk, type, kept, changed,
 def test_a_decimal_that_loses_digits_is_named(desk):
     query = "SELECT CAST('123456789012345678.91' AS DECIMAL(20, 2)) AS v, 1.5 AS w, 1.0 / 3 AS x"
     rounded = ["x"] * (desk.engine == "mariadb")  # it is 0.33333 there
-    for output, names in (("rows", [*rounded, "v"]), ("dataframe", rounded)):
-        assert [x.split('"')[1] for x in warnings_of(desk, query, output=output)[1]] == names
+    for output, effect in (("rows", "Use a DataFrame"), ("dataframe", "returned as decimals")):
+        warnings = warnings_of(desk, query, output=output)[1]
+        assert [x.split('"')[1] for x in warnings] == [*rounded, "v"]
+        assert effect in warnings[-1]
 
 
 @only(MARIADB)
@@ -1539,3 +1544,124 @@ def test_decimals_that_write_table_stores_as_text_are_named(desk):
         assert run.wait(30)
         [warning] = [line.text for line in run.logs() if line.level == "warn"]
     assert 'CAST("net" AS REAL)' in warning
+
+
+DECLARED = {  # a column type, and an expression for a digit {n}
+    "": {
+        "INTEGER": "{n}", "BIGINT": "{n}", "DOUBLE PRECISION": "{n}.5", "FLOAT": "{n}.5",
+        "DECIMAL(9, 2)": "{n}.25", "DECIMAL(9, 0)": "{n}", "BOOLEAN": "true", "TEXT": "'a{n}'",
+        "CHAR(2)": "'a{n}'", "VARCHAR(9)": "'a{n}'", "DATE": "'2026-01-0{n}'",
+        "TIME": "'0{n}:00:00'",
+    },
+    "sqlite": {
+        "DATETIME": "'2026-01-0{n} 10:00'", "TIMESTAMPTZ": "'2026-01-0{n}T10:00:00+00:00'",
+        "INTERVAL": "{n}", "BLOB": "x'0{n}'", "JSON": "'[{n}]'",
+    },
+    "duckdb": {
+        "TIMESTAMPTZ": "'2026-01-0{n}'", "INTERVAL": "'{n} hours'", "BLOB": "'{n}'",
+        "UUID": "uuid()", "INTEGER[]": "[{n}]", "HUGEINT": "{n}", "ENUM('a', 'b')": "'a'",
+        "STRUCT(a INTEGER)": "row({n})", "DECIMAL(9, 2)[]": "[{n}.25]", "JSON": "'[{n}]'",
+    },
+    "postgresql": {
+        "TIMESTAMP": "'2026-01-0{n}'", "TIMESTAMPTZ": "'2026-01-0{n}'", "INTERVAL": "'{n} hours'",
+        "TIMETZ": "'10:00+0{n}'", "BYTEA": "'{n}'", "UUID": "gen_random_uuid()",
+        "INET": "'10.0.0.{n}'", "INTEGER[]": "ARRAY[{n}]", "TEXT[]": "ARRAY['a{n}']",
+        "DATE[]": "ARRAY[DATE '2026-01-0{n}']", "DECIMAL(9, 2)[]": "ARRAY[{n}.25]",
+        "TIMESTAMPTZ[]": "ARRAY[now()]", "JSONB": "'[{n}]'", "INT4RANGE": "'[0,{n})'",
+    },
+    "mariadb": {
+        "DATETIME(6)": "'2026-01-0{n}'", "BLOB": "'{n}'", "VARBINARY(9)": "'{n}'", "BIT(4)": "{n}",
+        "YEAR": "202{n}", "ENUM('a', 'b')": "'a'", "JSON": "'[{n}]'",
+    },
+}  # fmt: skip
+
+
+def written_types(desk, query, payload=None, **config):
+    """Return the types of a result in Parquet, and the warnings of the writer."""
+    flow = Flow()
+    node = flow.add("sql", id="node", **desk.entry(query, output="dataframe", **config))
+    node >> flow.add("write table", path="day.parquet") >> (out := flow.add("debug", id="out"))
+    flow.add("catch") >> out
+    with flow.run() as live:
+        msg = call(live, payload=payload)
+    assert "error" not in msg, msg["error"]
+    schema = parquet.read_schema("day.parquet")
+    return dict(zip(schema.names, map(str, schema.types), strict=True)), msg.get("warnings", [])
+
+
+@pytest.mark.parametrize("is_exact", [False, True])
+def test_declared_types_do_not_depend_on_the_rows(desk, is_exact):
+    types, random = DECLARED[""] | DECLARED[desk.engine], Random(is_exact)
+    names = {type: re.sub(r"\W", "_", f"c {type}".lower()) for type in types}
+    columns = ", ".join(f"{names[type]} {type}" for type in types)
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INTEGER, {columns})"
+    values = ", ".join(value.format(n=random.randint(1, 9)) for value in types.values())
+    desk.rows(f"INSERT INTO @ VALUES (1, {values}); INSERT INTO @ (id) VALUES (2)")
+    zone = "SET TIME ZONE 'Europe/Berlin'; " * (desk.engine == "postgresql" and is_exact)
+    normal, _ = written_types(desk, f"{zone}SELECT * FROM @ WHERE id = 1", exact_decimals=is_exact)
+    for condition in ("id > 0", "id = 2", "id = 3"):
+        query = f"{zone}SELECT * FROM @ WHERE {condition}"
+        other, warnings = written_types(desk, query, exact_decimals=is_exact)
+        if "c_jsonb" in other and other["c_jsonb"] == "null":  # only its values have types
+            assert any('"c_jsonb"' in text and "CAST" in text for text in warnings)
+            other["c_jsonb"] = normal["c_jsonb"]
+        assert other == normal, condition
+
+
+def test_incoming_types_do_not_depend_on_the_rows(desk):
+    moment = datetime(2026, 1, 1, tzinfo=UTC)
+    table = pa.table(
+        {
+            "zoned": pa.array([moment, None], pa.timestamp("us", "Europe/Berlin")),
+            "clock": [moment.time(), None],
+            "span": [moment - moment, None],
+            "raw": [b"a", None],
+            "net": [Decimal("1.25"), None],
+            "tags": [["a"], None],
+            "kind": pa.array(["a", None]).dictionary_encode(),
+        }
+    )
+    query = "SELECT * FROM payload"
+    if desk.engine == "postgresql":  # lists become JSON, and decimals have no declared scale
+        with desk.start(query, output="dataframe") as live:
+            call(live, payload=table[1:])
+            assert any('"net"' in x.text and "DECIMAL(38, 2)" in x.text for x in live.logs())
+        query = "SELECT zoned, clock, span, raw, kind, CAST(net AS DECIMAL(38, 2)) FROM payload"
+    no_labels = pa.nulls(1, table["kind"].type)
+    nulls = table[1:].drop_columns("kind").append_column("kind", no_labels)
+    days = [from_arrow(day) for day in (table[:1], nulls, nulls[:0])]
+    normal, *others = (written_types(desk, query, day)[0] for day in days)
+    assert others == [normal, normal]
+
+
+@only("duckdb", POSTGRESQL, MARIADB)
+def test_a_long_decimal_names_the_option_for_one_type(desk):
+    query = "SELECT CAST('12345678901234567.89' AS DECIMAL(20, 2)) AS net"
+    for is_exact in (False, True):
+        with desk.start(query, output="dataframe", exact_decimals=is_exact) as live:
+            call(live, payload={})
+            warnings = [x.text for x in live.logs() if "exact_decimals=True" in x.text]
+        assert ['"net"' in text for text in warnings] == [True] * (not is_exact)
+
+
+@only(POSTGRESQL)
+def test_times_of_day_keep_their_offsets_in_arrow(desk):
+    table = desk.rows("SELECT '10:00+02'::timetz AS t", output="arrow")
+    assert table["t"].to_pylist() == ["10:00:00+02:00"]
+
+
+def test_table_names_that_differ_in_case_get_a_warning(desk):
+    desk.start("", table="north")
+    live = desk.start("", table="North")
+    wait_until(lambda: any('"North" and "north" are the same' in x.text for x in live.logs()))
+
+
+@only("sqlite")
+@pytest.mark.parametrize("query", ["SELECT max(at) FROM @", "SELECT at FROM @ ORDER BY at DESC"])
+def test_sqlite_orders_a_column_that_starts_in_utc_by_time(desk, query):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (at TIMESTAMP UNIQUE)"
+    desk.rows("INSERT INTO @ VALUES ('2024-01-01T00:00:00+00:00'), ('2024-10-27T01:15:00+00:00')")
+    live = desk.start(query)
+    for _ in range(2):
+        assert [*call(live, payload={})["payload"][0].values()] == ["2024-10-27T01:15:00+00:00"]
+        desk.rows("INSERT OR IGNORE INTO @ VALUES ('2024-10-27T01:45:00+01:00')")

@@ -445,6 +445,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         ctx.log(_SETS_NOTHING, level="warn")
     if needs_content := node.exactly_once and ids_of.may_get_copies and ids_of.has_fork:
         ctx.log(_BY_VALUES, level="warn")
+    register_table(database, ctx)
     connection = connect(database, models.ask)
     ctx.on_close(connection.close)
     circuits = Circuits(ctx) if database.engine == "server" else None
@@ -831,6 +832,26 @@ def register_writer(database: Database, ctx: Context) -> None:
     if database.file and not database.read_only:
         _writers.append(database.file)
         ctx.on_close(lambda: _writers.remove(database.file))
+
+
+_tables: list[tuple[str, str]] = []
+"""The database and the table of each running node that has *Write to table*."""
+
+
+def register_table(database: Database, ctx: Context) -> None:
+    """Warn if another node writes to the same table under a name that differs in case."""
+    place, table = database.url if database.engine == "server" else database.file, database.table
+    if not (place and table):
+        return
+    names = {name for other, name in _tables if other == place and name.lower() == table.lower()}
+    for name in sorted(names - {table}):
+        ctx.log(
+            f'"{table}" and "{name}" are the same table, because the case of names is ignored. '
+            "Two nodes mix or replace each other's rows. To keep them apart, rename one table.",
+            level="warn",
+        )
+    _tables.append((place, table))
+    ctx.on_close(lambda: _tables.remove((place, table)))
 
 
 async def find_fault(database: Database, connect: Open) -> str:
