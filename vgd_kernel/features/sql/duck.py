@@ -64,7 +64,7 @@ CREATE TEMP MACRO vec_distance_l2(a, b) AS list_distance(a::FLOAT[], b::FLOAT[])
 """
 _COLUMNS = """SELECT if(schema_name = 'main', '', schema_name || '.') || table_name, column_name,
     data_type FROM duckdb_columns() WHERE NOT internal ORDER BY 1, column_index"""
-_HAS_TABLE = """SELECT 1 FROM information_schema.tables WHERE lower(table_name) = lower(?)
+_HAS_TABLE = """SELECT table_name FROM information_schema.tables WHERE lower(table_name) = lower(?)
     AND table_schema IN ('main', current_schema())"""
 _CONVERTED = 'Column "{}" is stored as {}, not {}, which may drop fields or change values.'
 _ARROW_MARKERS = {"TIME WITH TIME ZONE": "TIME OFFSET", "UUID": "UUID TEXT"}
@@ -260,7 +260,8 @@ class DuckDriver:
         return changed
 
     def stored_name(self, name: str) -> str:
-        return name if self._connection.execute(_HAS_TABLE, [name]).fetchall() else ""
+        rows = self._connection.execute(_HAS_TABLE, [name]).fetchall()
+        return str(rows[0][0]) if rows else ""
 
     def load(self, table: Incoming) -> None:
         """See `Driver`; the data is not copied."""

@@ -55,6 +55,7 @@ _SEVERAL_ZONES = (
     "Columns {} have different time zones, which SQL does not keep, so a time may fall on another "
     'day. Give them one zone with "dates and text".'
 )
+_OTHER_CASE = 'Table "{}" was replaced by "{}", because the case of names is ignored.'
 _PADDED = 'Column "{}" has trailing spaces, which this server ignores when it compares. Trim them.'
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
@@ -416,6 +417,10 @@ class Session:
     def _write(self, table: Incoming) -> Fetched:
         name = self._driver.stored_name(table.name) or table.name
         dialect, if_exists = self.database.dialect, self.database.if_exists
+        warnings = []
+        if self.database.engine != "server" and name != table.name:  # servers fold names anyway
+            warnings += [_OTHER_CASE.format(name, table.name)] * (if_exists == "replace")
+            name = table.name
         suffix = "_vgd_new" * (dialect == "mysql" and if_exists == "replace")  # its DROP commits
         target, filled = (
             ".".join(quoted(part, dialect) for part in x.split(".")) for x in (name, name + suffix)
@@ -429,11 +434,11 @@ class Session:
                 self._driver.check_unreferenced(name)
             self._execute(f"DROP TABLE IF EXISTS {filled}")
         create = "CREATE TABLE IF NOT EXISTS" if if_exists == "append" else "CREATE TABLE"
-        warnings = self._driver.write(filled, table, create)
+        warnings += self._driver.write(filled, table, create) or ()
         if suffix:
             self._execute(f"DROP TABLE IF EXISTS {target}")
             self._execute(f"RENAME TABLE {filled} TO {target}")
-        return Fetched(changed=len(table.data), warnings=set(warnings or ()))
+        return Fetched(changed=len(table.data), warnings=set(warnings))
 
     def _for_rows(self, script: Script, rows: Rows) -> Fetched:
         if script.is_repeatable and len(rows) >= BULK_ROWS:

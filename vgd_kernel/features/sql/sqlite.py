@@ -227,8 +227,8 @@ class SqliteDriver:
         return changed
 
     def stored_name(self, name: str) -> str:
-        query = "SELECT 1 FROM pragma_table_list WHERE name = ? COLLATE NOCASE"
-        return name if self._connection.execute(query, [name]).fetchall() else ""
+        query = "SELECT name FROM pragma_table_list WHERE name = ? COLLATE NOCASE"
+        return next((str(row[0]) for row in self._connection.execute(query, [name]).fetchall()), "")
 
     def check_unreferenced(self, name: str) -> None:
         """Raise `SqlError` if dropping a table would delete or change the rows of another."""

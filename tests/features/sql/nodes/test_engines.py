@@ -1650,6 +1650,14 @@ def test_times_of_day_keep_their_offsets_in_arrow(desk):
     assert table["t"].to_pylist() == ["10:00:00+02:00"]
 
 
+@only("sqlite", "duckdb")
+def test_replacing_a_table_in_another_case_gets_a_warning(desk):
+    for name, count in (("north", 0), ("North", 1), ("North", 0)):
+        with desk.start("", table=name, if_exists="replace") as live:
+            call(live, payload=[{"v": 1}])
+            assert ['"north" was replaced' in x.text for x in live.logs()] == [True] * count
+
+
 def test_table_names_that_differ_in_case_get_a_warning(desk):
     desk.start("", table="north")
     live = desk.start("", table="North")

@@ -193,7 +193,7 @@ def test_arrays_of_decimals_keep_their_digits_or_get_a_warning(output, is_exact)
     result = Fetched(["long", "short", "one"], rows).result(database)
     is_kept = is_exact and output == "dataframe"
     names = [warning.split('"')[1] for warning in result.warnings]
-    assert names == ["long"] * (not is_kept) + ["one"] * (output == "rows")
+    assert sorted(names) == ["long", "one"] * (not is_kept)  # "one" is rounded, or changes its type
     assert pd.DataFrame(result.rows)["long"][1] == [[None, LONG if is_kept else float(LONG)]]
 
 

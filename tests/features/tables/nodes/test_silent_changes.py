@@ -342,6 +342,8 @@ def test_an_older_sqlite_table_is_found_in_any_case():
         with pytest.raises(TableError, match="apart from case"):
             written("m.db", {"v": [1], "V": [2]}, sheet="sales", appends=True)
         assert database.execute("SELECT v FROM Sales").fetchall() == [(1,)]
+    [warning] = written("m.db", {"v": [2]}, sheet="sales")
+    assert '"Sales" was replaced by "sales"' in warning
 
 
 def test_a_shortened_sheet_name_is_reported_exactly():

@@ -165,6 +165,9 @@ def write_rows(
             f"has another table like {sql_name(sheet)}. Choose another name."
         )
     if not appends:
+        query = "SELECT name FROM sqlite_master WHERE name = ?1 COLLATE NOCASE AND name != ?1"
+        for (other,) in database.execute(query, [sheet]).fetchall() if not notes else ():
+            notes.append(f'Table "{other}" was replaced by {table}, because SQLite ignores case.')
         database.execute(f"DROP TABLE IF EXISTS {table}")
     owner = json.dumps(sheet).replace("/", r"\u002f")
     definition = f"/* sheet {owner} */ ({', '.join(columns)})"
