@@ -10,7 +10,7 @@ from __future__ import annotations
 import datetime
 import math
 import re
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
 from typing import TYPE_CHECKING, Any
 
@@ -30,6 +30,7 @@ _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
 INTEGER_TEXT = "[1-9][0-9]*"
+LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
@@ -56,7 +57,63 @@ def numbers(table: Table, name: str, field: str) -> str:
     if kind == "text":
         code = f"plain_numbers({code})"
         _warn_of_unclear_point(table, name, table.frame[name].astype("string"))
+        warn_of_equal_numbers(table, {name: table.frame[name]})
     return converted(table, name, f"parse_numbers({code})", "number", advice, field)
+
+
+def warn_of_equal_numbers(table: Table, columns: Mapping[str, pd.Series[Any]]) -> None:
+    """Warn if strings in some columns differ only in trailing zeros, such as 1.1 and 1.10."""
+    import pandas as pd
+
+    helpers = functions()
+    distinct = (each.astype("string").dropna().drop_duplicates() for each in columns.values())
+    cells = pd.concat(map(helpers["plain_numbers"], distinct)).str.strip()
+    cells = cells.str.replace(r"^\+?(-?)0*(\d)", r"\1\2", regex=True).drop_duplicates()
+    if helpers["trim_zeros"](cells).duplicated().any():
+        table.warn(*map(_merging_warning, columns))
+
+
+def _merging_warning(name: str) -> str:
+    return (
+        f'Column "{name}" is taken as numbers, so text such as 1.1 and 1.10 is equal. To confirm '
+        'this, convert it with "clean table".'
+    )
+
+
+def zero_note(table: Table, name: str | None) -> str:
+    """Return a column's entry in `zero_notes`; empty if it has none."""
+    return "" if table.frame is None else functions()["zero_notes"](table.frame).get(name, "")
+
+
+def warn_of_lost_zeros(table: Table, name: str, effect: str) -> None:
+    """Warn that a step depends on the trailing zeros that the reader has dropped."""
+    table.warn(
+        f'Column "{name}" {LOST_ZEROS}, so {effect}. Set the column type to text or number in '
+        '"read table".'
+    )
+
+
+def formats_differ(notes: Sequence[str]) -> bool:
+    """Return whether number columns with these `zero_note`s may have had 3.1 and 3.10."""
+    formats = {"" if note == "pointed" else note for note in notes}
+    return len(formats) > 1 or not formats.isdisjoint(("any", "merged"))
+
+
+def warn_of_merged_keys(table: Table, names: Iterable[str]) -> None:
+    """Warn of keys that are equal only as numbers: 3.1 and 3.10 of two tables, or 1 and true."""
+    if table.frame is None:
+        return
+    notes = functions()["zero_notes"](table.frame)
+    for name in names:
+        if notes.get(name) == "merged":
+            warn_of_lost_zeros(table, name, "3.10 in one table equals 3.1 in another")
+        elif name in table.frame and table.frame[name].dtype == object:
+            types = set(map(type, table.frame[name].dropna()))
+            if bool in types and types & {int, float}:
+                table.warn(
+                    f'Column "{name}" has numbers and booleans, so 1 equals true and 0 equals '
+                    'false. Convert it to text with "clean table".'
+                )
 
 
 def finer_unit(table: Table, name: str) -> str:
@@ -207,6 +264,8 @@ def texts(table: Table, name: str) -> str:
     code = table.column(name)
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
+    if zero_note(table, name):
+        warn_of_lost_zeros(table, name, 'its text is "3.1" for 3.10, and "3" for 3.0')
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
     is_plain &= not isinstance(table.frame[name].dtype, pd.ArrowDtype)  # pandas 2.2 makes floats
     is_plain |= functions()["is_strings"](table.frame[name])
@@ -289,9 +348,14 @@ def warn_of_merging(table: Table, name: str, code: str) -> None:
     values = evaluate(code, {table.name: table.frame})
     digits = table.frame[name].astype("string").str.replace(r"\D", "", regex=True)
     if (digits.groupby(values.to_numpy("float64", na_value=float("nan"))).nunique() > 1).any():
-        table.warn(f'Column "{name}" is taken as numbers, so text such as 1.1 and 1.10 is equal.')
+        table.warn(_merging_warning(name))
     elif table.frame[name].astype("string").str.fullmatch(r"\d+\.\d+0").any():
         table.warn(f'Column "{name}" is taken as numbers, so text such as 1.10 becomes 1.1.')
+    elif values.count() == table.frame[name].count():
+        table.warn(
+            f'Column "{name}" is text, so its minimum and maximum are numbers now, but text if it '
+            'has no values. For one type, convert it with "clean table".'
+        )
 
 
 def _has_suffixes(column: pd.Series[Any]) -> bool:

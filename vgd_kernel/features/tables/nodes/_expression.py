@@ -22,10 +22,14 @@ from pydantic import AfterValidator, ValidationInfo
 
 from vgd_kernel.features.tables.nodes._columns import (
     LongNumber,
+    formats_differ,
     looks_like_numbers,
     read_number,
+    warn_of_equal_numbers,
+    warn_of_lost_zeros,
     warn_of_unclear_dates,
     warn_of_unsure_zone,
+    zero_note,
 )
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
@@ -420,6 +424,9 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
     left, right = _comparable(scope, sign, left, right)
+    if sign in ("==", "!="):
+        _check_zeros(scope, left, right)
+        _check_zeros(scope, right, left)
     if left.kind == right.kind == "boolean" and not (right.is_single and sign in ("==", "!=")):
         left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if (
@@ -439,8 +446,13 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     is_by_value = _may_compare_by_value(sign, left, right)
     for column in filter(None, (left.column, right.column)) if is_by_value else ():
         warn_of_unclear_dates(scope.table, column)
+    numerals = [
+        x.column for x in (left, right) if is_by_value and x.column and scope.holds_numbers(x)
+    ]
     left, right = scope.alike(left, right)
     if is_by_value:
+        if (frame := scope.table.frame) is not None and len(numerals) == 2:
+            warn_of_equal_numbers(scope.table, {name: frame[name] for name in numerals})
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
     left = scope.series(left)
     if type(right.constant) is datetime.date:  # a day stands for all of its hours
@@ -454,6 +466,20 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if scope.may_be_na or scope.may_gain_na:
         return Value(f"({code}).fillna({sign == '!='})", "boolean")
     return Value(code, "boolean", Binding.COMPARISON)
+
+
+def _check_zeros(scope: Scope, value: Value, other: Value) -> None:
+    """Warn if a column that has lost its trailing zeros is compared with text, or with another."""
+    if not value.column or not (note := zero_note(scope.table, value.column)):
+        return
+    if isinstance(other.constant, str):
+        fraction = other.constant.strip().partition(".")[2]
+        is_unsure = bool(fraction) and note not in ("pointed", str(len(fraction)))
+    else:
+        notes = [note, zero_note(scope.table, other.column)]
+        is_unsure = other.kind == "text" or (bool(other.column) and formats_differ(notes))
+    if is_unsure or note == "merged":
+        warn_of_lost_zeros(scope.table, value.column, "3.10 equals 3.1")
 
 
 def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:
@@ -534,6 +560,8 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
     value, *filled = _comparable(scope, "==", value, *filled)
+    for item in filled:
+        _check_zeros(scope, value, item)
     is_boolean = value.kind == "boolean" and (value.column is not None or value.has_gaps)
     if not is_boolean and _needs_all_digits(scope, value, *filled):
         _warn_of_codes(scope, value)

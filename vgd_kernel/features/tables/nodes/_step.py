@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 from pydantic import BeforeValidator
 
+from vgd_kernel.features.tables.nodes._columns import formats_differ
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
 from vgd_kernel.features.tables.nodes._file_rows import (
     input_jumps,
@@ -192,7 +193,9 @@ class TableStep(Node):
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
         functions()["with_string_types"](frame, [each.frame for each in tables])
-        return frame, tables[0].warnings, "\n".join(code.lines)
+        text = "\n".join(code.lines)
+        functions()["note_zeros"](frame, _zero_notes(tables, frame, text))
+        return frame, tables[0].warnings, text
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the step's result for the first input table."""
@@ -256,6 +259,22 @@ def add_warnings(msg: Message, warnings: Any) -> None:
         earlier = msg.get("warnings")
         earlier = earlier if isinstance(earlier, list) else []
         msg["warnings"] = [*earlier, *(each for each in warnings if each not in earlier)]
+
+
+def _zero_notes(tables: Sequence[Table], result: pd.DataFrame, code: str) -> dict[str, str]:
+    """Return the `zero_notes` of the columns that a step's code renames, copies or appends."""
+    frames = [each.frame for each in tables if each.frame is not None]
+    notes, changes = [functions()["zero_notes"](each) for each in frames], {}
+    for old, note in (pair for each in notes for pair in each.items()):
+        for new in (name for name in result.columns if name != old and str(name) in code):
+            target = rf"(?:\b{re.escape(new)}=|{re.escape(literal(new))}: )"
+            is_copy = re.search(rf"{target}\w+\[{re.escape(literal(old))}\][,)}}]", code)
+            if is_copy or f"{literal(old)}: {literal(new)}" in code:
+                changes[new] = note
+        own = [x.get(old, "") for x, frame in zip(notes, frames, strict=True) if old in frame]
+        if "append_rows(" in code and own[1:] and formats_differ(own):
+            changes[old] = "merged"
+    return changes
 
 
 def _reads_clock(code: str, values: Sequence[Any]) -> bool:

@@ -17,6 +17,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     numbers,
     texts,
     time_values,
+    warn_of_merged_keys,
 )
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
 from vgd_kernel.features.tables.nodes._table import Table, keywords, literal
@@ -75,6 +76,8 @@ def aggregated(
             conversions[column] = code
         return column
 
+    counted = (each.column for each in aggregations.values() if each.function == "distinct")
+    warn_of_merged_keys(table, [*keys, *counted])
     codes, of_text, before = {}, [], table.frame
     for name, each in aggregations.items():
         function = each.function

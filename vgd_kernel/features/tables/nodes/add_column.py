@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Iterator, Sequence
 from typing import ClassVar, Literal
 
@@ -115,6 +116,14 @@ class AddColumn(TableStep):
         dtypes = {} if table.frame is None or not value.is_decimal else table.frame.dtypes.to_dict()
         has_scale = any(literal(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
         yield table.assign({name: code})
+        if value.is_decimal and table.frame is not None and table.frame[name].dtype == object:
+            is_infinite = table.frame[name].isin([math.inf, -math.inf]).to_numpy()
+            if is_infinite.any():
+                yield table.assign({name: f"decimal_floats({table.column(name)})"})
+                table.warn(
+                    f'Column "{name}" has floats of about 15 digits, because a decimal cannot be '
+                    f"infinite: {cells(table.frame[name], is_infinite)}. Use if(…) there."
+                )
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
         if is_loose and ("decimal_math" in code or "decimal_remainder" in code):
             table.warn(

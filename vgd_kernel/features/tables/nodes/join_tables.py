@@ -9,11 +9,14 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
     dates,
+    formats_differ,
     looks_like_numbers,
     numbers,
     read_duration,
     read_number,
     type_warnings,
+    warn_of_lost_zeros,
+    zero_note,
     zone_warning,
 )
 from vgd_kernel.features.tables.nodes._expression_values import Scope
@@ -363,6 +366,8 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
     ignore = [name for name, is_on in zip(_DIFFERENCES, choices, strict=True) if is_on]
     for name, partner in keys.items():
         _check_types(left, name, right, partner)
+        if not node.ignoreType:
+            _check_zeros((left, name), (right, partner))
     if renames := _renames(left, right, keys, is_merged=how not in ("semi", "anti")):
         second += f".rename(columns={literal(renames)})"
     if left.frame is not None and right.frame is not None:
@@ -428,6 +433,15 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
             'columns, or convert one with "clean table".',
             field="keys",
         )
+
+
+def _check_zeros(*sides: tuple[Table, str]) -> None:
+    """Warn if keys such as 3.1 and 3.10 may be confused, because one side holds numbers."""
+    notes = [zero_note(*side) for side in sides]
+    has_text = any(table.kind(name) == "text" for table, name in sides)
+    for (table, name), note in zip(sides, notes, strict=True):
+        if note and (has_text or (note != "pointed" and formats_differ(notes))):
+            warn_of_lost_zeros(table, name, "the key 3.10 matches 3.1 in the other table")
 
 
 def _check_keys(

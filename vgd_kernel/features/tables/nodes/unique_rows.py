@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._columns import warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -86,6 +87,7 @@ class UniqueRows(TableStep):
                 yield f"{table}.sample(frac={self.percent / 100:.12g}, random_state={self.seed})"
             case _:
                 names = table.need(self.columns, "columns")
+                warn_of_merged_keys(table, names or getattr(table.frame, "columns", ()))
                 arguments = [f"subset={literal(names)}"] if names else []
                 columns = (
                     () if table.frame is None else (table.frame[x] for x in names or table.frame)

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers
+from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers, warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -105,6 +105,7 @@ class Window(TableStep):
         else:
             arguments += self._arguments(table)
         if self.by:
+            warn_of_merged_keys(table, self.by)
             arguments.append(f"by={literal(table.need(self.by, 'by'))}")
         if order:
             arguments.append(f"order=[{', '.join(order)}]")

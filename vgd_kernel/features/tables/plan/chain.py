@@ -17,6 +17,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._file_rows import keeps_index, renumber
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import Waiting, Write
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings
@@ -37,11 +38,12 @@ from vgd_kernel.features.tables.plan.table import (
 from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import reuse_of
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import HeavyWork, limits_of
+from vgd_kernel.model.values.row_numbers import Jumps, note_jumps
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
@@ -67,6 +69,7 @@ class Origin:
     has_reported: bool = False
     has_failed: bool = False
     began_s: float | None = None
+    jumps: Sequence[Jumps] = ((),)
 
 
 def begin(ctx: Context, source: SourceTable) -> None:
@@ -141,6 +144,8 @@ class Link:
             return await work
         except TableFailedError as failure:
             origin, error = failure.table.origin, failure.error
+            if isinstance(error, ExpressionError) and not origin.has_failed:
+                error.args = (renumber(str(error), *origin.jumps),)
             for table in (each for each in self._inputs if isinstance(each, LazyTable)):
                 for step in table.steps():
                     if step.outcome is None and failure.table in step.walk()[:-1]:
@@ -181,7 +186,9 @@ class Link:
             frames = [await self._computed(value, msg, str(reason)) for value in values]
             msg["payload"] = frames[0]
             return await step.in_memory(ctx, msg, *frames)
-        table.origin = Origin(ctx, dict(msg), began_s=self._began_s)
+        jumps = step.file_lines(ctx, msg)
+        note_jumps(ctx.id, msg, jumps[0] if keeps_index(step) else ())
+        table.origin = Origin(ctx, dict(msg), began_s=self._began_s, jumps=jumps)
         if table.is_summary or not self._continues():
             try:
                 msg["payload"] = await self._computed(table, msg)
@@ -302,7 +309,8 @@ def _report(table: LazyTable, msg: Message) -> None:
         outcome, origin = each.outcome, each.origin
         if outcome is None:
             continue
-        add_warnings(msg, list(outcome.warnings))
+        warnings = [renumber(warning, *origin.jumps) for warning in outcome.warnings]
+        add_warnings(msg, warnings)
         if origin.has_reported:
             continue
         origin.has_reported = True
@@ -310,7 +318,7 @@ def _report(table: LazyTable, msg: Message) -> None:
             origin.ctx.log(f"This step runs in memory. {each.refusal}")
         elif each.why_local:
             origin.ctx.log(f"This step does not run on the cluster. {each.why_local}")
-        for warning in outcome.warnings:
+        for warning in warnings:
             origin.ctx.log(warning, level="warn", msg=origin.msg)
         text = "ran in query" if outcome.rows is None else counted(outcome.rows, "row")
         if each.why_local is not None:

@@ -191,7 +191,7 @@ def _scan_file(
         reading.notes.append(change_note("trimmed", padded))
         reading.warnings += [f"Column {quoted(x)} {SAME_TEXT}." for x in padded if checks.merges(x)]
     reading.warnings += checks.warnings()
-    reading.styles = checks.styles()
+    reading.styles, reading.zeros = checks.styles(), checks.zeros
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}

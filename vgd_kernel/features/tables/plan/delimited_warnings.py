@@ -14,7 +14,7 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column
-from vgd_kernel.features.tables.nodes._formats.columns import type_columns
+from vgd_kernel.features.tables.nodes._formats.columns import type_columns, zero_note
 from vgd_kernel.features.tables.nodes._formats.delimited import NOT_A_NUMBER
 from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
@@ -26,7 +26,7 @@ _MAX_WORD_BYTES = 1000
 """With longer lists of a column's words, the matcher's states no longer fit in its cache."""
 
 
-def float_pattern(decimal: str, style: int | str = "") -> str:
+def float_pattern(decimal: str, style: int | str = "", *, has_zeros: bool = True) -> str:
     """Return the pattern of floats, or of those in one of the `spelling_styles`.
 
     They have at most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit.
@@ -34,9 +34,10 @@ def float_pattern(decimal: str, style: int | str = "") -> str:
 
     def fraction(most: int, zeros: str = "") -> str:
         if isinstance(style, int):
-            return f"[.][0-9]{{{style - 1}}}" if style - 1 <= most else r"[^\s\S]"
+            digits = f"[0-9]{{{style - 1}}}" if has_zeros else f"[0-9]{{{max(style - 2, 0)}}}[1-9]"
+            return f"[.]{digits}" if style - 1 <= most else r"[^\s\S]"
         digits = f"{zeros}[0-9]{{0,{most - 1}}}[{'1' if style else '0'}-9]"
-        return f"[.](?:0|{digits})" if style == "pointed" else f"(?:[.]{digits})?"
+        return f"[.](?:{'0|' * has_zeros}{digits})" if style == "pointed" else f"(?:[.]{digits})?"
 
     forms = [
         f"0{fraction(17, '0*')}",
@@ -55,6 +56,7 @@ class CellChecks:
     Attributes:
         usual: By column, the pattern of the cells that need no check.
         has_exact_digits: Such a pattern tells a trailing zero from other digits.
+        zeros: The `zero_notes`, complete after `warnings`.
     """
 
     def __init__(
@@ -64,6 +66,7 @@ class CellChecks:
         self._blocks = blocks
         self.usual: dict[str, str] = {}
         self.has_exact_digits = False
+        self.zeros: dict[str, str] = {}
         self._decimal, names = reading.guesses.get("decimal", "."), list(reading.frame.columns)
         texts = [name for name in names if reading.rules[name].kind == "text"]
         guessed = [name for name in names if not options.types.get(name)]
@@ -82,8 +85,10 @@ class CellChecks:
                 known = sorted((each for each in styles if each), key=str)
                 self._styles[name] = known[0] if known else "short"
             style = self._styles[name]
-            self.has_exact_digits |= isinstance(style, str)
-            self.usual[name] = float_pattern(self._decimal, style)
+            if name not in self.zeros and block[name].str.contains(r"[.,][0-9]*0$").any():
+                self.zeros[name] = zero_note(style)
+            self.has_exact_digits |= isinstance(style, str) or name not in self.zeros
+            self.usual[name] = float_pattern(self._decimal, style, has_zeros=name in self.zeros)
             if block[name].str.contains(f"^(?:{_other_style(style, self._decimal)})$").any():
                 self._mixed.add(name)
                 del self.usual[name]
@@ -152,6 +157,7 @@ class CellChecks:
         columns = [Column(x, self.spellings(x)) for x in self._floats if x in self._mixed]
         own, decimal = Reading(guesses={"format": "csv"}), self._decimal
         type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
+        self.zeros = {x: note for x, note in self.zeros.items() if x not in self._mixed} | own.zeros
         return own.warnings + [self._subtotals[x] for x in self._labels if x in self._subtotals][:1]
 
 

@@ -227,7 +227,7 @@ class LazyTable(Deferred):
 
         _, verdict = lowering.execute(query, output, run)
         inputs = (each for table in self.walk() for each in table.inputs or [table.first_rows])
-        origins = [each for each in inputs if isinstance(each, pd.DataFrame)]
+        origins = [query.sample, *(each for each in inputs if isinstance(each, pd.DataFrame))]
         return Spooled(paths[0], verdict.dtypes, keys, origins), verdict.warnings
 
     def _distributed(self, scratch: Path, work: Work) -> Query:

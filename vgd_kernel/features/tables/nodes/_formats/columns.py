@@ -150,8 +150,13 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
                 if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
+        if is_guessed and getattr(typed[column.name].values, "type", None) == pa.float64():
+            _note_zeros(column, typed[column.name].rule, reading, is_declared=is_declared)
         if (rule := typed[column.name].rule).kind == "text" and TRIM in rule.steps:
             changed.setdefault("trimmed", []).append(column.name)
+        if is_guessed and rule.kind == "text" and column.objects and _has_several_types(column):
+            changed.setdefault("mixed with other values, which became text", []).append(column.name)
+            rule.caveat = rule.caveat or _same_text_caveat(column.objects)
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
@@ -173,6 +178,52 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if len(values := values - {""}) == 1:
             reading.guesses.setdefault(key, values.pop())
     return typed
+
+
+def zero_note(style: int | str) -> str:
+    """Return the entry in `zero_notes` for one of the `spelling_styles`, if it has zeros."""
+    return str(style - 1) if isinstance(style, int) and style > 2 else "pointed"
+
+
+def _note_zeros(column: Column, rule: Rule, reading: Reading, *, is_declared: bool) -> None:
+    """Note dropped trailing zeros, which matter only if a later step takes the numbers as text."""
+    if styles := reading.styles.get(column.name):
+        if "short" not in styles:
+            reading.zeros[column.name] = zero_note(min(styles, key=str))
+        return
+    if column.texts is None or not column.is_text:
+        return
+    texts = pc.utf8_trim_whitespace(column.texts)
+    mark = rule.decimal or "."
+    if not len(padded := texts.filter(matches(texts, rf"^[-+]?\d*[{mark}]\d*0$"))):
+        return
+    longer = padded.filter(matches(padded, r"\d0$"))
+    places = [each for each in spelling_styles(texts, mark) or () if isinstance(each, int)]
+    if places and places[0] and (len(longer) or is_declared):
+        reading.zeros[column.name] = str(places[0] - 1)
+        return
+    reading.zeros[column.name] = "any" if len(longer) or is_declared else "pointed"
+    if is_declared and len(longer) and not rule.thousands:  # prices have a fixed number of places
+        rule.caveat = rule.caveat or (
+            f"has text such as {quoted(longer[0])}, which lost its trailing zeros as a number. Set "
+            "the column type to text or number"
+        )
+
+
+def _has_several_types(column: Column) -> bool:
+    return len({*map(type, column.objects or ())} - {type(None)}) > 1
+
+
+def _same_text_caveat(cells: Sequence[Any]) -> str:
+    """Return a caveat if a string equals the text of another value, such as "1" and 1."""
+    strings = {cell for cell in cells if isinstance(cell, str)}
+    others = {text_of(cell) for cell in cells if not isinstance(cell, str | None)}
+    if not (same := strings & others):
+        return ""
+    return (
+        f"has the value {min(same)} and the text {quoted(min(same))}, which became the same text. "
+        f"Set the column type to text, or turn on {KEEP_TYPES}"
+    )
 
 
 def _ambiguity_caveat(texts: Any, rule: Rule, options: Options) -> str:

@@ -42,7 +42,11 @@ from vgd_kernel.features.tables.nodes._formats.records import read_database, rea
 from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import PLAIN_TYPES, from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    PLAIN_TYPES,
+    from_arrow,
+    note_zeros,
+)
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
 
@@ -112,10 +116,12 @@ def read_file(source: Source, options: Options) -> Reading:
             skipped = [text for text in reading.warnings if text.startswith("Skipped below")]
             reading = read_file(source, replace(options, footer_rows=footer_rows))
             reading.warnings += skipped
+            if format in ("csv", "excel") and not footer_rows:
+                _warn_of_subtotals(cells, typed, reading)
             if re.match(TOTAL, label) or is_plain:
                 reading.warnings.append(subtotal_warning(number, label))
             return reading
-    if format in ("csv", "excel") and options.footer_rows is None:
+    if format in ("csv", "excel") and options.footer_rows != 0:
         _warn_of_subtotals(cells, typed, reading)
     reading.lines = cells.rows if format in ("csv", "excel") else ()
     cells.columns.clear()  # each column's memory is free as soon as pandas has it
@@ -137,7 +143,7 @@ def read_file(source: Source, options: Options) -> Reading:
         if len(cells.rows) > _LARGE_ROWS:
             del values
             pa.default_memory_pool().release_unused()
-    reading.frame = pd.DataFrame(series, copy=False)
+    reading.frame = note_zeros(pd.DataFrame(series, copy=False), reading.zeros)
     return reading
 
 

@@ -144,6 +144,10 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
             f"Row {end} ({rows_summary([row])}) was read as column names, but it may be data. Set "
             '"Header row" to confirm or change this.'
         )
+    elif body and not value_columns(body[:20]):
+        reading.notes.append(
+            f'Row {end} was read as column names. If it is data, set "Header row" to 0.'
+        )
 
 
 def _may_be_numbering(rows: Sequence[Row]) -> bool:

@@ -144,6 +144,7 @@ class Reading:
         rules: Parsing rules by column.
         spellings: By column, the distinct strings of declared text that was converted.
         styles: By column of a CSV file, the `spelling_styles` of guessed floats.
+        zeros: The `zero_notes` of the table.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
@@ -160,6 +161,7 @@ class Reading:
     rules: dict[str, Rule] = field(default_factory=dict)
     spellings: dict[str, Any] = field(default_factory=dict)
     styles: dict[str, set[int | str]] = field(default_factory=dict)
+    zeros: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""

@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     from_arrow,
+    note_zeros,
     note_zone,
     with_string_types,
 )
@@ -253,6 +254,10 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.lines = () if frames[1:] else combined.lines
     combined.frame = append_rows(*frames) if frames[1:] else frames[0]
     with_string_types(combined.frame, [part.frame for _, part in parts])
+    for name in dict.fromkeys(name for _, part in parts for name in part.zeros):
+        formats = {part.zeros[name] for _, part in parts if name in part.zeros}
+        label = spellings.get(_folded(name), name)
+        note_zeros(combined.frame, {label: formats.pop() if len(formats) == 1 else "any"})
     parsed = {name for _, part in parts for name, rule in part.rules.items() if rule.formats}
     for dtype in (dtype for name, dtype in combined.frame.dtypes.items() if name in parsed):
         note_zone(combined.frame, getattr(dtype, "tz", None), is_guessed=True)

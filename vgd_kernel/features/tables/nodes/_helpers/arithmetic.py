@@ -125,8 +125,10 @@ def decimal_remainder(left: Any, right: Any) -> Any:
             is_empty = left.isna().to_numpy() | (b == 0)
             return from_unscaled(a % np.where(is_empty, 1, b), digits, is_empty, left.index)
     pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
-    with decimal.localcontext(prec=100):
-        cells = [None if a is None or not b else (a % b + b) % b for a, b in pairs]
+    with decimal.localcontext(decimal.Context(100, traps=[])):
+        rests = [(None if a is None or not b else a % b, b) for a, b in pairs]
+        cells = [rest + b if rest and (rest < 0) != (b < 0) else rest for rest, b in rests]
+        cells = [None if x is None or x.is_nan() else x if x else abs(x) for x in cells]
     return as_decimals(pd.Series(cells, left.index, object), digits)
 
 
@@ -144,8 +146,9 @@ def decimal_math(left: Any, sign: str, right: Any) -> Any:
     if (result := arrow_math(left, sign, right)) is not None:
         return result
     pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
-    with decimal.localcontext(prec=100):
+    with decimal.localcontext(decimal.Context(100, traps=[])):  # 0 times infinity is empty
         cells = [None if a is None or b is None else apply_operator(a, sign, b) for a, b in pairs]
+    cells = [None if isinstance(x, decimal.Decimal) and x.is_nan() else x for x in cells]
     return pd.Series(cells, index=left.index, dtype=object)
 
 

@@ -18,7 +18,7 @@ ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
 """The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats.
 
-It also has the time zones that were guessed from UTC offsets.
+It also has the time zones that were guessed from UTC offsets, and the `zero_notes`.
 """
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
@@ -98,6 +98,26 @@ def note_zone(frame: Any, zone: Any, *, is_guessed: bool) -> None:
 def is_guessed_zone(frame: Any, zone: Any) -> bool:
     """Return what `note_zone` has noted."""
     return bool(json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(f"zone {zone}"))
+
+
+def zero_notes(frame: Any) -> dict[str, str]:
+    """Return the float columns that were read from text with trailing zeros, with its format.
+
+    That is a fixed number of places, "pointed" (only ``.0``), "any", or "merged" (of two tables).
+    """
+    notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+    zeros = {key[6:]: note for key, note in notes.items() if key.startswith("zeros ")}
+    floats = {name for name, dtype in frame.dtypes.items() if dtype.kind == "f"} if zeros else ()
+    return {name: note for name, note in zeros.items() if name in floats}
+
+
+def note_zeros(frame: Any, zeros: dict[str, str]) -> Any:
+    """Return a table after adding to its `zero_notes`."""
+    if zeros:
+        notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+        notes |= {f"zeros {name}": note for name, note in zeros.items()}
+        frame.attrs[STRING_TYPES] = json.dumps(notes)
+    return frame
 
 
 def is_empty_text(frame: Any, name: Any) -> bool:
@@ -311,6 +331,8 @@ __all__ = (
     "as_objects",
     "held_columns",
     "is_guessed_zone",
+    "note_zeros",
     "note_zone",
     "with_string_types",
+    "zero_notes",
 )

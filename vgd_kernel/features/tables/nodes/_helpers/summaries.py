@@ -53,11 +53,11 @@ def add_up(values: Any, groups: Any, running: bool = False) -> Any:
         return add(values)
     if is_arrow_decimal(values) and (sums := arrow_sums(values, add, running)) is not None:
         return sums
-    with decimal.localcontext(prec=100):
+    with decimal.localcontext(decimal.Context(100, traps=[])):  # inf - inf is empty
         exact = decimal_objects(values).fillna(decimal.Decimal(0))
         if running:
             sums = exact.groupby(groups, observed=True).transform(pd.Series.cumsum)
-            sums = sums.mask(values.isna())
+            sums = decimal_objects(sums.mask(values.isna()))
         else:
             sums = decimal_objects(add(exact))
     digits = decimal_digits(values)

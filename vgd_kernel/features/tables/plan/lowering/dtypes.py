@@ -14,7 +14,12 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import stored_nans, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    note_zeros,
+    stored_nans,
+    to_arrow,
+    zero_notes,
+)
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of
@@ -112,7 +117,9 @@ def make_probe(
         known = dtype.categories if isinstance(dtype, pd.CategoricalDtype) else column.dropna()
         values = WORDS if is_strings(column) else ((list(known[:_ROWS]) or [None]) * _ROWS)[:_ROWS]
         columns[name] = _column(list(values), dtype, has_gap)
-    return pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
+    probe = pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
+    note_zeros(probe, zero_notes(like))
+    return probe
 
 
 @lru_cache(256, typed=True)

@@ -197,8 +197,14 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         checks=checks,
         partial=(grouped(parts), grouped(merges)) if can_merge else None,
     )
+    shown = [  # never -0.0
+        pl.when(pl.col(x) == 0).then(pl.col(x).abs()).otherwise(x)
+        if probe[x].dtype.kind == "f"
+        else pl.col(x)
+        for x in names
+    ]
     query = Query(
-        lambda table: table.select(*names, *columns), [query], "order", reads=None, renumbers=True
+        lambda table: table.select(*shown, *columns), [query], "order", reads=None, renumbers=True
     )
     query = fitted_sums(query, sums) if sums else query
     return _in_key_order(query, probe, names) if names else query

@@ -1,0 +1,112 @@
+"""3.1 and 3.10 stay apart, or the step that confuses them warns; so do other merged values."""
+
+from decimal import Decimal
+
+import pandas as pd
+import pyarrow as pa
+import pytest
+from table_chains import query_of, run
+
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.append_tables import AppendTables
+from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
+from vgd_kernel.features.tables.nodes.group_rows import GroupRows
+from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.nodes.sort_rows import SortRows
+from vgd_kernel.features.tables.nodes.unique_rows import UniqueRows
+from vgd_kernel.features.tables.nodes.window import Window
+from vgd_kernel.features.tables.plan import lowering
+
+PADDED, SHORT = "n,fw\n1,3.10\n2,3.20\n", "n,fw\n1,3.1\n2,3.2\n"
+TEXTS = pd.DataFrame({"fw": ["3.1", "3.10"], "other": ["3.20", "3.100"]})
+JOIN = JoinTables(keys=[{"column": "fw"}])
+
+
+def read(text, **options):
+    return read_table(text.encode(), Options(**options))
+
+
+def where(expression):
+    return FilterRows(mode="expression", expression=expression)
+
+
+def names_fw(step, *tables):
+    return any('Column "fw"' in warning for warning in step.apply(*tables)[1])
+
+
+def test_a_join_warns_if_the_keys_were_spelled_differently():
+    padded, short = read(PADDED), read(SHORT)
+    assert not padded.warnings
+    assert names_fw(JOIN, padded.frame, TEXTS)
+    assert names_fw(JOIN, short.frame, padded.frame)
+    assert names_fw(JOIN, read('{"fw": "3.1"}').frame, read('{"fw": "3.10"}').frame)
+    assert not names_fw(JOIN, padded.frame, padded.frame)
+    assert not names_fw(JOIN, read(PADDED, types={"fw": "number"}).frame, short.frame)
+
+
+def test_the_reader_of_large_files_notes_a_late_zero():
+    rows = "n,fw\n" + "1,3.25\n" * 100_000
+    assert names_fw(JOIN, read(rows + "2,3.10\n" + "1,3.25\n" * 100_000).frame.head(1), TEXTS)
+    assert not names_fw(JOIN, read(rows).frame.head(1), TEXTS)
+
+
+def test_text_operations_warn_of_dropped_zeros():
+    table = read(PADDED).frame
+    for expression in ("fw like '%.10'", "fw = '3.1'", "fw in ('3.1')", "length(fw) = 4"):
+        assert names_fw(where(expression), table), expression
+    for expression in ("fw > 3", "fw = 3.1", "fw = '3.10'"):
+        assert not names_fw(where(expression), table), expression
+    copied, _ = AddColumn(column="v", mode="expression", expression="fw").apply(table)
+    assert 'Column "v" lost' in where("v like '%0'").apply(copied)[1][0]
+
+
+def test_appended_keys_warn_when_they_are_compared():
+    both, warnings = AppendTables().apply(read(SHORT).frame, read(PADDED).frame)
+    assert not warnings
+    assert names_fw(GroupRows(by="fw"), both)
+    assert names_fw(UniqueRows(), both)
+    assert not names_fw(GroupRows(by="n", summaries=[{"column": "fw", "function": "sum"}]), both)
+
+
+def test_declared_text_that_is_no_price_warns_when_it_is_read():
+    assert "trailing zeros" in read('[{"fw": "3.9"}, {"fw": "3.10"}]').warnings[0]
+    assert not read('[{"fw": "4.25"}, {"fw": "3.10"}]').warnings
+
+
+@pytest.mark.parametrize(
+    "step",
+    [Window(column="fw"), SortRows(by=[{"column": "fw"}]), where("fw = 3.1"), where("fw < other")],
+)
+def test_every_step_that_takes_text_as_numbers_warns_of_equal_ones(step):
+    assert names_fw(step, TEXTS)
+    assert not names_fw(step, TEXTS.assign(fw=["3.15", "4.10"]))
+
+
+def test_a_number_and_its_text_do_not_merge_silently():
+    (warning,) = read('[{"a": 1}, {"a": "1"}, {"a": true}, {"a": "x"}]').warnings
+    assert 'Column "a" has the value 1 and the text "1"' in warning
+    assert names_fw(UniqueRows(), read('[{"fw": 1}, {"fw": true}]', keeps_types=True).frame)
+
+
+@pytest.mark.parametrize("footer_rows", [None, 1])
+def test_a_subtotal_above_a_total_is_flagged(footer_rows):
+    reading = read("n,v\nA,10\nB,25\nSubtotal,35\nC,4\nTotal,39\n", footer_rows=footer_rows)
+    assert 'Row 4 ("Subtotal")' in reading.warnings[0]
+
+
+@pytest.mark.parametrize("expression", ["round(a * f, 2)", "a + f", "running_sum(a * f)"])
+def test_decimals_with_infinity_become_floats(expression):
+    table = pa.table({"a": [Decimal("1.10"), Decimal(2), Decimal(0)], "f": [1, 1e999, 1e999]})
+    step = AddColumn(column="r", mode="expression", expression=expression)
+    frame, (warning,) = step.apply(from_arrow(table))
+    assert to_arrow(frame)["r"][1].as_py() == float("inf")
+    assert 'Column "r" has floats' in warning
+
+
+@pytest.mark.integration
+def test_a_query_has_no_negative_zero_key():
+    query = query_of(pd.DataFrame({"k": [-0.0, 1.0]}), [(GroupRows(by="k"), [])])
+    assert str(lowering.collect(query, run).frame["k"][0]) == "0.0"
