@@ -4,6 +4,8 @@ A document is an ordered list of entries (``dict``), each with an ``id`` and a `
 groups, config nodes, nodes and subflows. Unknown types and fields are preserved. Every change is a
 `Change` that has an inverse. Observers get each one, so the canvas, undo and the Python objects
 share one log.
+
+This module also parses and validates flow files, and recognizes the exports of other tools.
 """
 
 from __future__ import annotations

@@ -3,6 +3,9 @@
 ``msg["payload"]``, ``msg["topic"]`` and ``msg["_msgid"]`` are conventions, not fields. As in
 Node-RED, the first wire gets the sender's object and every other wire gets a clone, so a receiver
 may modify its message.
+
+This module also defines `UNDEFINED` and the reserved message keys, and merges workflow step
+results.
 """
 
 from __future__ import annotations

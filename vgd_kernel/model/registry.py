@@ -3,6 +3,8 @@
 Each entry point of the group ``vgd.nodes`` names a package, and every `Node` class in its modules
 is registered. Built-in nodes are found the same way. The entry point of the group ``vgd.guests``
 provides Node-RED's community nodes, which have no Python class.
+
+The functions at the end look up a flow entry's type, role and display name.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The TLS port between servers, for joining, snapshots and API tunnels.
+"""The gate, a TLS port between servers for joins, snapshots and API tunnels, and its clients.
 
 The gate first sends the certificate of the servers' authority. The client replies with one line of
 JSON, which has one of these operations:

@@ -1,7 +1,9 @@
-"""Runs one member of a server group: its etcd, its gate and its background threads.
+"""Runs one member of a server group: its etcd, its TLS port (`gate`) and background threads.
 
 A dedicated thread renews the lease, so neither a busy event loop nor a slow snapshot can cost the
 leadership.
+
+While another server leads, `Follower` keeps the local SQLite file up to date.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Tracks the statuses that servers publish in ``server/NAME``. No I/O."""
+"""Tracks which servers of a group are alive, from the statuses they publish in etcd. No I/O.
+
+Each server writes its `Status` to the key ``server/NAME``.
+"""
 
 import json
 import statistics

@@ -1,4 +1,7 @@
-"""Loads a model file as a function of rows, importing its library on first use."""
+"""Loads a model file as a prediction function, and checks that it returns one value per row.
+
+The model's library is imported on first use.
+"""
 
 import contextlib
 from collections.abc import Iterator

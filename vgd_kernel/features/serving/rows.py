@@ -1,4 +1,7 @@
-"""Converts input data to rows, and model outputs to predictions. No I/O."""
+"""Converts input data to rows, and model outputs to predictions. No I/O.
+
+It also orders a row's features for a model, and runs a model on groups of similar rows.
+"""
 
 from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from typing import Any

@@ -1,4 +1,7 @@
-"""Analyzes which tables a node's SQL changes, and whether running it twice may differ from once."""
+"""Analyzes which tables a node's SQL changes, and whether running it twice may differ from once.
+
+It also selects the setup statements whose effect ends with the connection.
+"""
 
 from __future__ import annotations
 

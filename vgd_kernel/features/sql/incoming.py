@@ -1,4 +1,4 @@
-"""Converts the tables and parameters of a message to the form in which an engine loads them."""
+"""Converts a message's tables and parameters to SQL types and values that a database can load."""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Converts query results to rows, DataFrames or Arrow tables; NULLs never alter other values."""
+"""Converts query results to rows, DataFrames or Arrow tables.
+
+A NULL never changes the other values of its column. Results are also serialized here for transfer
+from a sandbox.
+"""
 
 from __future__ import annotations
 

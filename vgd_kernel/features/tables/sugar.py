@@ -1,4 +1,4 @@
-"""Python API of the table nodes: lets their builder methods accept ``col`` expressions."""
+"""Converts ``col`` expressions to and from the fields of table nodes, for the Python API."""
 
 from __future__ import annotations
 

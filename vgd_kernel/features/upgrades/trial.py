@@ -1,4 +1,4 @@
-"""Decides from its health reports whether a new version passes its trial. No I/O or clock."""
+"""Decides from health reports whether to keep or roll back a new version. No I/O or clock."""
 
 import msgspec
 

@@ -1,4 +1,7 @@
-"""A device's steps of an upgrade: plan, install, activate, and report during the trial."""
+"""Runs an upgrade on a device: finds the missing packages, installs and activates the version.
+
+It also reports the new version's health during its trial period.
+"""
 
 from __future__ import annotations
 

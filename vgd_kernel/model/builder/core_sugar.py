@@ -1,4 +1,7 @@
-"""Method signatures for Node-RED's core nodes, whose stored fields are terse strings."""
+"""Python-friendly parameters for the methods that add Node-RED's core nodes to a flow.
+
+They are converted to and from the terse strings that these nodes store.
+"""
 
 from __future__ import annotations
 

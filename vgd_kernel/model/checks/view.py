@@ -1,4 +1,7 @@
-"""The view of a flow that checks work on: entries, parsed configs and enabled nodes."""
+"""`View`, the parsed flow that validation checks read, and the helper that builds a problem.
+
+A view has the flow's entries, their parsed configs and the enabled nodes.
+"""
 
 from collections.abc import Iterator, Mapping
 from typing import Any

@@ -1,4 +1,7 @@
-"""Generates a Python script that rebuilds a flow with the node methods."""
+"""Generates a Python script that rebuilds a flow with the node methods.
+
+`run_script` adds the lines that run the flow and show its output.
+"""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping

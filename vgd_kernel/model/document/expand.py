@@ -3,6 +3,8 @@
 Every subflow instance becomes a pass-through node (type ``subflow:ID``) wired to copies of the
 subflow's nodes, with the IDs ``INSTANCE-INNER``. Every ``link out`` gets a wire to each target.
 Source: Node-RED, ``flows/Subflow.js`` and ``parseConfig`` in ``flows/util.js``.
+
+It also reads the environment variables of tabs and subflow instances.
 """
 
 import copy

@@ -1,6 +1,7 @@
-r"""Replaces pinned nodes with stand-ins that send a saved output while a flow is developed.
+r"""Pinned outputs: finds, checks and removes pins, and replaces pinned nodes during development.
 
-A pin is stored under the ``vgd`` key of its node. `vgd_kernel.services.pins` writes and reads it:
+A pin is a node's saved output, which a stand-in sends instead of running the node. It is stored
+under the ``vgd`` key of its node. `vgd_kernel.services.pins` writes and reads it:
 
     "vgd": {"pin": {"format": 2, "messages": 1, "json": "[[{\"payload\":7}]]"}}
 

@@ -1,4 +1,7 @@
-"""Reads the wires and links of flow entries, and recognizes tabs, groups and subflows."""
+"""Reads the wires and links of flow entries, and recognizes tabs, groups and subflows.
+
+It also finds the nodes that are reachable from others, and orders a node's senders.
+"""
 
 from __future__ import annotations
 

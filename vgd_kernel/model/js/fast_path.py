@@ -8,6 +8,8 @@ The engine copies values between V8 and Python. That is exact if three things ho
 3. No object is in two places (the messages, a context key, a timer) while something can change it.
 
 Whatever cannot be shown to hold counts as a difference.
+
+`restart_losses` also reports the context values of a function that a restart cannot restore.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Calls the JavaScript libraries that Node-RED's core nodes use: js-yaml, sax and moment."""
+"""Calls the JavaScript libraries that Node-RED's core nodes use: js-yaml, sax and moment.
+
+It also provides the JavaScript engine for code that belongs to no run.
+"""
 
 import datetime
 import json

@@ -1,4 +1,4 @@
-"""JavaScript's rules for truthiness, comparison, key order and conversion of values.
+"""JavaScript's rules for truthiness, comparison, key order, conversion and ``JSON.stringify``.
 
 Node-RED's nodes follow these rules, so imported flows behave the same here. undefined is
 ``UNDEFINED``, null is None, a Buffer is bytes, and a Date is an aware ``datetime``. NumPy and

@@ -1,4 +1,4 @@
-"""Tracks the model usage of each call or chat turn in progress, and whether it was truncated."""
+"""`Account`: receives a call's or chat turn's language model usage, and flags truncated answers."""
 
 from collections.abc import Callable
 from dataclasses import dataclass

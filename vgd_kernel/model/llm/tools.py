@@ -4,6 +4,9 @@ A node provides tools by sharing a `Toolbox` (``ctx.share``), and callers refer 
 
     for tool in await tools_of(ctx, self.tools):
         result = await tool.call({"city": "Bergen"})
+
+The helpers describe files in results, and fill in arguments from message properties that the model
+does not see.
 """
 
 from __future__ import annotations

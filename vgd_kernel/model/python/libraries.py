@@ -1,4 +1,8 @@
-"""Reads entry points, explains missing optional libraries, and preloads slow imports."""
+"""Helpers for installed Python packages: entry points, availability checks and slow imports.
+
+A missing optional library gets an error with its install command, and slow libraries are preloaded
+in a thread.
+"""
 
 from __future__ import annotations
 

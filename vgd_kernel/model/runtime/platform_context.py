@@ -1,4 +1,4 @@
-"""Internal extensions of `Context` for the platform's own nodes.
+"""Internal extensions of `Context` for built-in nodes and for observers of streamed answers.
 
 They depend on engine internals and may change in any release, so other node authors should not use
 them. Every context has them at run time.

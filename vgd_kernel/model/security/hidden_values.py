@@ -2,6 +2,8 @@
 
 It gives each value its place, by which `hidden_text` examines it. The fields of a flow's entries,
 a notebook's cells, and a job's parameters, triggers and notifications count as typed by a user.
+
+`refuse_masked_copy` prevents a masked copy of a flow from overwriting the real values.
 """
 
 import contextlib

@@ -3,6 +3,8 @@
 The main process holds a copy of all of them in its own run, where the children's tabs are disabled.
 Its stores, ``--state`` file and snapshots therefore work as with one process, and a tab that moves,
 or whose process died, starts from that copy.
+
+`park` stops the nodes of a disabled tab without losing their values.
 """
 
 from __future__ import annotations

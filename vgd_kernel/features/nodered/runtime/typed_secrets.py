@@ -1,4 +1,7 @@
-"""Moves plaintext secrets from flow entries into Node-RED credentials, where it has any. No I/O."""
+"""Moves plaintext secrets from flow entries into their nodes' Node-RED credentials. No I/O.
+
+This applies only to secrets for which Node-RED defines a credential.
+"""
 
 from __future__ import annotations
 

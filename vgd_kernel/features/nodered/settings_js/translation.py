@@ -1,6 +1,9 @@
 """Converts ``settings.js`` to VGD's settings, and reports those that do not apply.
 
 Settings that are already set take precedence.
+
+It also builds the settings for Node-RED's own runtime, and lists the core nodes that must run
+there.
 """
 
 from __future__ import annotations

@@ -1,4 +1,8 @@
-"""Lets a Jupyter server join a server group; a single server imports only this module."""
+"""`GroupPlatformManager`: runs a Jupyter server's platform alone or in a server group.
+
+It also handles the requests to list, invite and remove servers, and to dissolve the group. A server
+that is in no group imports only this module.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Compiled subexpressions (`Value`), and the type conversions between them (`Scope`)."""
+"""`Value` and `Scope`: the compiled parts of a formula, and the table that it is compiled for.
+
+`Scope` looks up columns, converts values between types and reports errors.
+"""
 
 from __future__ import annotations
 

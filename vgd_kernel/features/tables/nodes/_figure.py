@@ -2,6 +2,8 @@
 
 Built by hand, not by plotly.express: a stream draws a figure per message, and express takes 70 ms
 and a DataFrame for what is a few lists here. Source: Plotly's figure reference.
+
+`completed` chooses suitable columns for the chart settings that are left empty.
 """
 
 from __future__ import annotations

@@ -1,4 +1,7 @@
-"""Shared base of *anomaly* and *forecast*: fields, and series from messages or tables."""
+"""`StreamNode`, the base class of the *anomaly* and *forecast* nodes.
+
+It has their common fields, and extracts a time series for each key from messages or from a table.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Handles deferred tables in nodes: extends the query, runs it, and reports for each node."""
+"""Runs a table node on a lazy (deferred) table: extends its polars query, or executes it.
+
+The node that executes the query reports the status, warnings and errors of every node in the chain.
+"""
 
 from __future__ import annotations
 

@@ -1,7 +1,10 @@
-"""Deferred tables that are passed between table nodes: a source and the steps after it.
+"""Lazy (deferred) tables that table nodes pass on: a file source and the steps applied to it.
 
 Each can compute its rows in two ways: with its query, or with pandas (the reference), which takes
 over from the step at which one of the query's checks fails.
+
+`Spooled` holds a query's result in a temporary file, and `Originals` reads source files as they
+were when they were scanned.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Raw cells stored by column in Arrow arrays, before type inference."""
+"""Holds a file's raw cells in Arrow arrays before type inference, and makes column names unique."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Column type inference, with warnings about the cells that do not fit the type."""
+"""Infers each column's type, converts its cells, and warns about those that do not fit."""
 
 from __future__ import annotations
 

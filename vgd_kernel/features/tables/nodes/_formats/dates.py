@@ -1,4 +1,7 @@
-"""Parses dates in many locales: ``31.01.2024``, ``1/31/24 2:30 PM``, ``31 janv. 2024``."""
+"""Parses dates in many locales: ``31.01.2024``, ``1/31/24 2:30 PM``, ``31 janv. 2024``.
+
+It also gives a common time zone to files with different UTC offsets.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The table reader's input (`Options`) and result (`Reading`), and its error messages."""
+"""The table reader's settings (`Options`), result (`Reading`) and error message helpers.
+
+`Rule` and `Outline` record how a file was parsed, so that exported code can do the same.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Entry point of the table reader: reads all files at a location into one table."""
+"""Entry point of the table reader: reads all files at a location into one table.
+
+Where the files disagree about a column's type or notation, it rereads them or warns.
+"""
 
 from __future__ import annotations
 

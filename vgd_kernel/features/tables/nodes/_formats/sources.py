@@ -1,4 +1,4 @@
-"""Resolves a location to local files: a file, folder, glob pattern, URL or archive."""
+"""Finds, downloads and unpacks the table files at a path, folder, glob pattern or URL."""
 
 from __future__ import annotations
 

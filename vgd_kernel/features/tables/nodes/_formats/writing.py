@@ -1,4 +1,7 @@
-"""Writes table files, warns of lossy types, and exports pandas code. Formulas are kept as text."""
+"""Writes table files for *write table*, and generates the equivalent pandas code.
+
+It warns of types and values that the format cannot preserve. Spreadsheet formulas are kept as text.
+"""
 
 from __future__ import annotations
 

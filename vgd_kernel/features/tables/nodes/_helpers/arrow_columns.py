@@ -2,6 +2,8 @@
 
 A column stays Arrow-backed if NumPy has no exact type for it. A table of Python objects records the
 former types in its ``attrs``, so that they can be restored.
+
+The table also records whether its time zone was guessed from UTC offsets.
 """
 
 from __future__ import annotations

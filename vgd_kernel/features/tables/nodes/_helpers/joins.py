@@ -1,4 +1,7 @@
-"""Joins that compare copies of the keys, so that the key columns stay as they are."""
+"""Joins pandas tables on equal or nearest keys, without changing the key columns.
+
+Keys are compared as copies in a common type.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Parses numbers and dates in local notations, for the reader, steps and scripts alike."""
+"""Parses numbers and dates in local notations, and detects text columns that hold numbers.
+
+The table reader, the table nodes and exported scripts all use these functions.
+"""
 
 from __future__ import annotations
 

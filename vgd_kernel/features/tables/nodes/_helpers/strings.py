@@ -1,4 +1,7 @@
-"""Detects, converts and splits text columns: dtype ``str`` in pandas 3, ``object`` in pandas 2."""
+"""Detects text columns, converts cells to text or JSON, and splits cells into rows or columns.
+
+Text has the dtype ``str`` in pandas 3, and ``object`` in pandas 2.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Date parsing and arithmetic in local time, and duration parsing."""
+"""Date parsing and arithmetic in local time, and duration parsing.
+
+It also rounds times down to periods, and adds rows for the periods that a time series lacks.
+"""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ def _type(term: Term) -> Any:
 
 
 def decimal_math(left: Term, sign: str, right: Term, kind: Any) -> pl.Expr:
-    """Calculate like the reference's helper; polars itself would round a product."""
+    """Calculate like the pandas helper; polars itself would round a product."""
     a, b = _type(left), _type(right)
     if sign != "*":
         sides = left.raw.cast(a), right.raw.cast(b)

@@ -177,7 +177,7 @@ def from_pandas(frame: pd.DataFrame) -> pl.DataFrame:
 
 
 def to_pandas(table: pl.DataFrame, dtypes: Mapping[Any, Any]) -> pd.DataFrame:
-    """Return a result in the reference's dtypes, with its labels as the index.
+    """Return a result in the pandas dtypes, with its labels as the index.
 
     Raises:
         NotLowered: A categorical column has values that its first rows did not announce.

@@ -24,7 +24,7 @@ def split(numbers: pl.Expr) -> tuple[pl.Expr, pl.Expr]:
 
 
 def clean_sum(high: pl.Expr, low: pl.Expr, magnitude: pl.Expr) -> pl.Expr:
-    """Combine the sums of `split` and of the absolute values like the reference's helper."""
+    """Combine the sums of `split` and of the absolute values like the pandas helper."""
     total, size, scale, rounded = map(pl.field, ("total", "size", "scale", "rounded"))
     share = pl.when(rounded == 0, size >= 1e6).then(0.375).otherwise(1.0)
     is_noise = ((rounded - total).abs() <= size * share * 2.0**-51) & (size < 1e14)
@@ -43,7 +43,7 @@ def float_sum(numbers: pl.Expr, add: Callable[[pl.Expr], pl.Expr] = pl.Expr.sum)
 
 
 def round_half_up(numbers: pl.Expr, digits: int) -> pl.Expr:
-    """Round like the reference's ``round_decimal``, where the result has up to 14 digits."""
+    """Round like the pandas helper ``round_decimal``, where the result has up to 14 digits."""
     scaled = numbers.abs() * 10.0**digits
     whole = scaled.floor()
     whole += (scaled - whole - 0.5 >= scaled * -(2.0**-51)).cast(pl.Float64)
@@ -55,7 +55,7 @@ def _unsigned_zero(numbers: pl.Expr) -> pl.Expr:
 
 
 def drop_noise(numbers: pl.Expr) -> pl.Expr:
-    """Round a product or quotient like the reference's helper; fields avoid repeating parts."""
+    """Round a product or quotient like the pandas helper; fields avoid repeating parts."""
     result, scale, rounded = map(pl.field, ("result", "scale", "rounded"))
     size = result.abs()
     choice = pl.when(size < 1e6).then(1e8).when(size < 1e10).then(1e4).when(size < 1e13).then(1e2)

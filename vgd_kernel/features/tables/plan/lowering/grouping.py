@@ -211,7 +211,7 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
 
 
 def _in_key_order(groups: Query, probe: pd.DataFrame, names: list[str]) -> Query:
-    """Sort the groups; the reference confirms the order of categories and numeric strings."""
+    """Sort the groups; pandas confirms the order of categories and numeric strings."""
     texts = [name for name in names if is_text(probe[name])]
     enums = {name: kind for name in texts if (kind := _category_order(probe[name].dtype))}
     keys = [pl.col(x).cast(enums[x]) if x in enums else sort_key(probe, x) for x in names]
@@ -247,7 +247,7 @@ def _in_key_order(groups: Query, probe: pd.DataFrame, names: list[str]) -> Query
 
 
 def _category_order(dtype: Any) -> pl.Enum | None:
-    """Return the order of categories, unless their case or accents make the reference sort them."""
+    """Return the order of categories, unless their case or accents make pandas sort them."""
     if not isinstance(dtype, pd.CategoricalDtype):
         return None
     is_sorted = base_letters(dtype.categories.sort_values().to_series()).is_monotonic_increasing

@@ -1,4 +1,7 @@
-"""Reproduces pandas joins' key warnings in a query, from counts instead of whole tables."""
+"""Adds checks to a polars join that give the same warnings about keys as the pandas join.
+
+They use counts instead of whole tables.
+"""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ def without_group_order(query: Query) -> tuple[Query, Sequence[str]]:
 def in_group_order(
     groups: pd.DataFrame, keys: Sequence[str], progress: Callable[[], None] = lambda: None
 ) -> pd.DataFrame:
-    """Return a copy of groups in the reference's order. To save memory, it consumes ``groups``."""
+    """Return a copy of groups in pandas' order. To save memory, it consumes ``groups``."""
     if not keys or groups.empty:
         return groups
     names, encoded = list(groups.columns), {}

@@ -39,7 +39,7 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
 
 
 def holds_words(name: str, *, is_ordered: bool = True) -> Check:
-    """Return a check that the reference does not take a text column for numbers or times."""
+    """Return a check that pandas does not take a text column for numbers or times."""
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         return table.select(name)

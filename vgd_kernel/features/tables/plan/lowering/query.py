@@ -59,7 +59,7 @@ class Evidence:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Check:
-    """A condition on the data under which the reference warns or behaves differently.
+    """A condition on the data under which the pandas step warns or behaves differently.
 
     Attributes:
         measure: Takes the operation's output and its inputs, or one partition of them, and
@@ -92,7 +92,7 @@ def refuse_if(count: pl.Expr, reason: str) -> Check:
 
 @dataclass(frozen=True, slots=True)
 class Probes:
-    """Tiny stand-ins for a table, on which the reference shows its code, names and dtypes.
+    """Small synthetic tables on which a step runs in pandas, to get its code, columns and dtypes.
 
     Attributes:
         narrow: Has the dtypes that the table has if no step produces an empty cell.

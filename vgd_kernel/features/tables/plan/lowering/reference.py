@@ -1,4 +1,8 @@
-"""Runs a step with pandas (the reference) on probe rows, to get its code, errors and dtypes."""
+"""Runs a step with pandas on a few synthetic rows (a *probe*), to get its code and dtypes.
+
+This also reveals the step's errors. pandas is the *reference* whose results a polars query must
+match.
+"""
 
 from __future__ import annotations
 

@@ -167,7 +167,7 @@ def _replay_on_probes(query: Query, findings: dict[Check, Evidence]) -> Verdict:
 
 
 def collect(query: Query, run: Run) -> Collected:
-    """Return the table and the warnings that the reference would give.
+    """Return the table and the warnings that pandas would give.
 
     Raises:
         NotLowered: The data needs pandas from the error's ``step`` on.

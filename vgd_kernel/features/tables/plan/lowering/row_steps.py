@@ -197,7 +197,7 @@ def _distinct(source: Query, probe: pd.DataFrame, subset: list[str] | None, keep
 
 
 def lower_add_column(step: AddColumn, source: Query) -> Query:
-    """Return the query for "add column", with the reference's warning about division by zero."""
+    """Return the query for "add column", with the pandas step's warning about division by zero."""
     query = lower_code(step, source)
     name = step.column.strip() or "result"
     formula = step.operator if step.mode == "calculate" else step.expression
