@@ -2,6 +2,8 @@
 
 A handler gets the platform before it changes anything. If that runs elsewhere, the handler raises
 `ElsewhereError`, and the entire request is forwarded with the user's identity and permissions.
+
+For a hub's gateway, `changing_action` detects the WebSocket frames that are not read-only.
 """
 
 from __future__ import annotations

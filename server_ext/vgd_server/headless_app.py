@@ -1,4 +1,7 @@
-"""A minimal Jupyter server with only this extension, which exits with its parent process."""
+"""A minimal Jupyter server with only this extension, which exits with its parent process.
+
+Also has `LocalUsers`, a username and password login for any Jupyter server without a JupyterHub.
+"""
 
 import asyncio
 import base64

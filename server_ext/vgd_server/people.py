@@ -1,4 +1,7 @@
-"""Resolves a request's user and permissions from Jupyter's identity provider and settings."""
+"""Resolves a request's user and permissions from Jupyter's identity provider and settings.
+
+Also checks whether a request has the server's token, and whether it would pass the XSRF check.
+"""
 
 import getpass
 import json

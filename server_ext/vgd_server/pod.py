@@ -2,6 +2,8 @@
 
 It is a headless server without a parent: Kubernetes restarts it and stops it with SIGTERM. Its
 token is ``VGD_SERVER_TOKEN``, which flows cannot see.
+
+It creates the certificate authority and the server's certificate if they are missing.
 """
 
 import argparse

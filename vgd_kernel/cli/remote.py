@@ -1,4 +1,4 @@
-"""Helpers for commands that call a server: the client, common options and table output."""
+"""Helpers for commands that call a server: the client, common options, tables and downloads."""
 
 from __future__ import annotations
 

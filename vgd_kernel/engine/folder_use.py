@@ -1,4 +1,7 @@
-"""Makes a flow's folder the working directory of its nodes, and checks their input files."""
+"""Makes a flow's folder its nodes' working directory, and locates their input and output files.
+
+It reports problems with the input files.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Link calls: finds the target link in node, and returns messages to the caller.
+"""Implements *link call*: finds its target *link in* node, and returns messages to the caller.
 
 Source: Node-RED, ``linkcallTargets`` in ``nodes/index.js``. A target is an ID. A dynamic target may
 also be the unique name of a link in node on the same tab, or else outside of subflows.

@@ -1,4 +1,7 @@
-"""`NodeContext`: the ``ctx`` through which a node sends, logs, sets timers and keeps state."""
+"""`NodeContext`: the ``ctx`` through which a node sends, logs, sets timers and keeps state.
+
+It also answers a node's queries about the run, such as which nodes are upstream or still working.
+"""
 
 from __future__ import annotations
 

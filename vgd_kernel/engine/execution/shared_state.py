@@ -1,4 +1,8 @@
-"""State that a run's nodes share: objects, endpoints, streams, concurrency limits and approvals."""
+"""State that a run's nodes share: objects, endpoints, streams, concurrency limits and approvals.
+
+Also implements the ``ctx`` methods that use it, such as ``ctx.parallel``, which handles several
+messages concurrently and can cancel each of them.
+"""
 
 from __future__ import annotations
 

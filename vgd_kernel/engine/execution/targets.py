@@ -1,4 +1,8 @@
-"""Wraps node handlers for the message queue: async tasks, batching, taps and completion reports."""
+"""Wraps node handlers as *targets*, the callables to which the message queue delivers.
+
+The wrappers add async tasks, batching, taps, completion reports, and the message order of
+Node-RED's switch node.
+"""
 
 from __future__ import annotations
 
@@ -231,7 +235,7 @@ def pipelined(
 
 
 def in_turns(node: RunningNode, receive: Target, components: RunComponents, most: int) -> Target:
-    """Return a target that lets a message's effects advance before it takes the next message.
+    """Return a target that handles one message, then waits in the queue behind its output.
 
     Node-RED's switch does this (``processMessageQueue`` in ``10-switch.js``): it handles a message,
     queues itself behind the results, and only then checks for more. Of messages that arrive

@@ -1,4 +1,7 @@
-"""Starts, binds and stops the individual nodes of a run, and maps targets to their nodes."""
+"""Starts and stops the individual nodes of a run, and connects their handlers to the queue.
+
+It also finds the node that owns a queued handler, and handles a subflow's status output.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,8 @@
 """Compiles a flow document into a plan (nodes, configs, wires), or patches an existing plan.
 
 Compilation is pure and starts nothing. Invalid nodes are left out of the plan and reported.
+
+Two analyses of a plan are here too: its sandbox policy, and the nodes that only read messages.
 """
 
 from __future__ import annotations

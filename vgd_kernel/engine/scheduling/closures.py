@@ -1,4 +1,4 @@
-"""Function templates for the hot path, and the closures built from them.
+"""Builds the send functions of output ports from templates, so that their code can be swapped.
 
 A template is a nested function whose free variables `with_cells` binds. All port templates declare
 the same free variables, so `become` can swap a function's code while nodes hold a reference to it.

@@ -1,4 +1,4 @@
-"""Filters audit log entries and formats them as changes. No I/O."""
+"""Searches the audit log: filters entries, verifies their hashes and formats them. No I/O."""
 
 from __future__ import annotations
 

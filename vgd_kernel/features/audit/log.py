@@ -1,4 +1,4 @@
-"""The audit log file: append-only JSON lines.
+"""Writes and reads the audit log file, which consists of append-only JSON lines.
 
 All servers of a state folder share one file under a lock. A dedicated thread writes in order, so
 that requests do not wait for the disk. Pending entries are flushed when the process exits.

@@ -1,4 +1,4 @@
-"""REST routes for the audit log, and the audit description of flow file changes."""
+"""REST routes that read the audit log, and `FlowWatch`, which records flow file changes in it."""
 
 from __future__ import annotations
 

@@ -1,7 +1,9 @@
-"""Restores an archive atomically, and reports its effects on deployments and revocations.
+"""Restores a backup archive atomically, and reports the deployments that this reverts.
 
 Everything is first unpacked and checked in hidden folders (`Stage`). Renames then put it in place,
 and are undone if one of them fails or is interrupted.
+
+It carries over current certificate revocations or warns, and adds secrets that the account lacks.
 """
 
 import contextlib

@@ -1,4 +1,4 @@
-"""Builds the flat flow that Node-RED's runtime runs, with stand-ins for Python's nodes.
+"""Builds the flow that Node-RED's runtime runs, with placeholders for the nodes in Python.
 
 Subflows are already expanded, so IDs are the same on both sides, and each tab or instance becomes a
 tab. Python decides what restarts: a restarted node gets a new ``_vgd.start``, which Node-RED treats

@@ -1,4 +1,7 @@
-"""The `Client` methods for workers, deployments, rollouts and stages."""
+"""The `Client` methods for workers, deployments, their sandboxes and devices, and rollouts.
+
+They include promotion to a stage, and access to a deployment's messages and logs.
+"""
 
 from __future__ import annotations
 

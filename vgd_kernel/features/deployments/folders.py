@@ -1,4 +1,7 @@
-"""Resolves the folder in which a deployment runs on a worker."""
+"""Resolves the folder in which a deployment runs on a worker.
+
+Also warns if a worker is too old to use that folder.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Lists the Python modules of flows and workers, and adapts node type names to a worker."""
+"""Checks what a worker needs to run a flow: Python modules and support for its node types.
+
+It lists the needed and the installed modules, and renames node types so that a worker resolves them
+as the server does.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A client session with an MCP server: transport selection, notifications and elicitation."""
+"""A client session with an MCP server: transports, user sign-in, notifications and elicitation."""
 
 from __future__ import annotations
 

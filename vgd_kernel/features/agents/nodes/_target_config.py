@@ -1,4 +1,7 @@
-"""Base class of the router's config nodes: authentication, timeouts and retries."""
+"""Base class of the config nodes for remote services: authentication, timeouts and retries.
+
+Helpers validate the address in a form, and look up the object that a running config node shares.
+"""
 
 from collections.abc import Mapping
 from typing import Any, ClassVar, Literal, Self

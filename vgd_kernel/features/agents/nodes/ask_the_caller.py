@@ -1,4 +1,4 @@
-"""The ``ask the caller`` node: pauses a call to an offer until the caller provides input."""
+"""The ``ask the caller`` node: pauses a published tool's call until the caller provides input."""
 
 from __future__ import annotations
 

@@ -29,7 +29,7 @@ _LISTENERS = ("catch", "status", "complete")
 
 
 class FlowOffers(BaseFlow):
-    """Adds `Flow.offer`, and lets Python functions be an agent's tools."""
+    """Adds `Flow.offer`."""
 
     def offer(
         self,

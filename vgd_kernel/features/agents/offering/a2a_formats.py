@@ -1,4 +1,7 @@
-"""Converts between A2A's wire formats (1.0 and 0.3) and a flow's calls and responses."""
+"""Converts between A2A's wire formats (1.0 and 0.3) and a flow's calls and responses.
+
+Also selects the skill (the published tool) that an incoming message is for.
+"""
 
 from __future__ import annotations
 

@@ -3,6 +3,8 @@
 A call is a message whose ``_linkSource`` names the offer's node, so its answer finds the way back
 even when a question has carried the message over a restart. A call that must outlive the process
 (an A2A task, or one that waits for an answer) has a record in the node's state.
+
+It also passes the earlier turns of a caller's session to the flow in ``msg.history``.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The catalog of tools, resources and prompts that an offer currently publishes."""
+"""The catalog of tools, resources and prompts that an *offer* node currently publishes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Translates provider exceptions into `ModelError` messages and codes, and retry delays."""
+"""Builds the `ModelError` for a provider's exception or unusable answer; computes retry delays."""
 
 import json
 import re

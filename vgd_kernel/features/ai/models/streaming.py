@@ -1,4 +1,4 @@
-"""Reads a model's streamed response into a `Reply`, and checks its finish reason.
+"""Reads a model's streamed response into a `Reply`: text, reasoning, tool calls, finish reason.
 
 Requests always stream, so that a slow model can be distinguished from a dead one.
 """

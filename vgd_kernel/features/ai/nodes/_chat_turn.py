@@ -1,4 +1,7 @@
-"""The record of one chat turn: the user's message, the response, tool calls and sources."""
+"""The record of one chat turn: the user's message, the response, tool calls and sources.
+
+Also builds the message that a turn sends into the flow, and formats the response as Markdown.
+"""
 
 from __future__ import annotations
 

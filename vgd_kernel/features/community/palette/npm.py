@@ -1,4 +1,7 @@
-"""Runs npm with the user's configuration: registry, proxy, certificates and login."""
+"""Runs npm with the user's configuration: registry, proxy, certificates and login.
+
+A run can be canceled from another thread, and `explain` turns npm's log into an error message.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""The names of the palette manager's requests, and their errors; forwarders import only this."""
+"""The names of the palette manager's requests, and its exception classes.
+
+Code that only forwards requests can import this module without loading the manager.
+"""
 
 from vgd_kernel.model.errors import FlowError
 

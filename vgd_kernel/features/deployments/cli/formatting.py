@@ -1,4 +1,7 @@
-"""Formats rollouts, promotions, history metrics and URLs for the terminal and notebooks."""
+"""Formats rollouts, promotions, history metrics and URLs for the terminal and notebooks.
+
+Also shows a progress bar while a rollout runs.
+"""
 
 from __future__ import annotations
 

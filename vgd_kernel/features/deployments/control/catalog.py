@@ -1,4 +1,7 @@
-"""The in-memory catalog of partitioned deployments, with placement and MQTT ID checks."""
+"""The server's in-memory catalog of deployments, each split into its partitions.
+
+It also validates placements, and warns when replicas or deployments share an MQTT client ID.
+"""
 
 from __future__ import annotations
 

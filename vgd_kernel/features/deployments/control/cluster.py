@@ -1,4 +1,8 @@
-"""The `Cluster` interface and its Dask implementation, and worker discovery in the mesh."""
+"""The server's sources of workers: a Dask cluster, embedded or external, and the mesh.
+
+`Cluster` discovers workers and manages embedded ones; `lead_mesh` joins the peer-to-peer mesh as
+its leading server.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Pure helpers of the placement machine: free capacity, eligibility, and reasons for waiting."""
+"""Rules of the placement state machine: free capacity, eligibility, and reasons for waiting.
+
+It also adds matching devices to a deployment, and has a Python environment built before a replica
+is updated. No I/O.
+"""
 
 from __future__ import annotations
 

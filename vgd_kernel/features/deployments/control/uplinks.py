@@ -1,8 +1,8 @@
 """Accepts the connections that workers open to the server, and relays messages between workers.
 
-A worker sends its card. On request, the server tries to reach it directly and reports the result.
-The worker then disconnects, or names a pace and becomes a *device*, whose links are streams of this
-connection. A worker that sends no card uses the connection only for wires.
+A worker sends its description (its *card*). On request, the server tries to reach it directly and
+reports the result. The worker then disconnects, or names a pace and becomes a *device*, whose links
+are streams of this connection. A worker that sends no card uses the connection only for wires.
 """
 
 from __future__ import annotations

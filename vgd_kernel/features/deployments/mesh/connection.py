@@ -1,6 +1,8 @@
 """RPC between mesh members over one stream: a four-byte length, then MessagePack.
 
 The side that dialed sends ``[number, topic, body]``; the other replies ``[number, error, body]``.
+
+`splice` copies bytes between two streams, to relay a connection.
 """
 
 from __future__ import annotations

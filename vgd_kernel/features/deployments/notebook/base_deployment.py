@@ -1,4 +1,7 @@
-"""The core of the notebook's `Deployment` object: status, messages, logs and rollouts."""
+"""The core of the notebook's `Deployment` object, which inspects and controls a deployed flow.
+
+It covers status, messages, logs, starting and stopping, scaling, devices, rollouts and promotion.
+"""
 
 from __future__ import annotations
 

@@ -5,6 +5,8 @@ rolled back. An *incident* is an outage of a flow that had been running, or the 
 revision; MTTR is their mean length. *Availability* is the share of the monitored time in which
 every partition had a running replica that was not degraded. Time does not count while a flow is
 stopped. Time without a server is an outage, unless the next server finds the flow still running.
+
+`last_good` finds the newest earlier revision that worked.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Stages: one flow as several deployments, each with its own values, secrets and placement.
+"""Promotes a deployment to a stage, which has its own variables, secrets and placement.
 
 Any deployment is a test stage. Promoting ``plant`` to *production* gives its flow to the deployment
 ``plant.production``, which keeps its environment and placement from revision to revision as every
