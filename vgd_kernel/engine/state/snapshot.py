@@ -14,7 +14,7 @@ import logging
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.js.kinds import Lent, ObjectValue, exact_copy
+from vgd_kernel.model.js.kinds import Lent, ObjectValue, exact_copy, subclass_of
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.table_values import native_value
 
@@ -85,7 +85,11 @@ def has_live_object(value: Any, seen: set[int]) -> bool:
     seen.add(id(value))
     parts = [*value.values(), *getattr(value, "held", ())] if isinstance(value, dict) else value
     is_instance = isinstance(value, ObjectValue) and value.kind == "instance"
-    return is_instance or any(has_live_object(part, seen) for part in parts)
+    return (
+        is_instance
+        or bool(subclass_of(value))
+        or any(has_live_object(part, seen) for part in parts)
+    )
 
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:

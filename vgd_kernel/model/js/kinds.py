@@ -94,6 +94,7 @@ class ObjectValue(dict[str, Any]):
     """
 
     is_clone = False
+    subclass: Lent | None = None
     own_text: str | None = None
     own_json: str | None = None
 
@@ -127,6 +128,7 @@ class ObjectValue(dict[str, Any]):
         result = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
         memo[id(self)] = result
         result.own_text, result.own_json, result.is_clone = self.own_text, self.own_json, True
+        result.subclass = self.subclass
         result.held = clone_value(self.held, memo)
         result.update((key, clone_value(item, memo)) for key, item in self.items())
         return result
@@ -176,6 +178,8 @@ class ArrayValue(list[Any]):
         named: The properties other than items.
     """
 
+    subclass: Lent | None = None
+
     def __init__(self, items: Iterable[Any] = ()) -> None:
         super().__init__(items)
         self.named: dict[str, Any] = {}
@@ -198,6 +202,7 @@ class ArrayValue(list[Any]):
     def __deepcopy__(self, memo: dict[int, Any]) -> ArrayValue:
         """Copy the items and a match's position, as Node-RED does; see `exact_copy`."""
         result = memo[id(self)] = ArrayValue()
+        result.subclass = self.subclass
         if _EXACT in memo:
             result.fill(len(self), {k: clone_value(v, memo) for k, v in self.properties().items()})
             return result
@@ -219,6 +224,7 @@ class ErrorValue(dict[str, Any]):
     """
 
     lent: Lent | None = None
+    subclass: Lent | None = None
     _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message", "[cause]"})
 
     def __init__(
@@ -242,8 +248,13 @@ class ErrorValue(dict[str, Any]):
         """Return a copy that shares its properties, as Node-RED shares errors."""
         copied = ErrorValue("")
         copied.update(self)
-        copied.lent = self.lent
+        copied.lent, copied.subclass = self.lent, self.subclass
         return copied
+
+
+def subclass_of(value: Any) -> Lent | None:
+    """Return the class of a value that extends a built-in type; its text is the class name."""
+    return value.subclass if isinstance(value, (ArrayValue, ErrorValue, ObjectValue)) else None
 
 
 def overwrite(copy: Any, current: Any) -> Any:

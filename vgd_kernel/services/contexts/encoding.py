@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable
 from functools import reduce
 from typing import Any
 
-from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, Lent, ObjectValue
+from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, Lent, ObjectValue, subclass_of
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.values.table_values import native_value
 
@@ -99,11 +99,11 @@ def extend_javascript(value: Any, nested: Callable[[Any], bytes] = encode_typed)
     import msgpack
 
     parts: list[Any]
+    is_instance = isinstance(value, ObjectValue) and value.kind == "instance"
+    if is_instance or subclass_of(value):
+        name = value.name if is_instance else subclass_of(value)
+        raise TypeError(f"an object with a class or prototype ({name}) cannot be restored")
     if isinstance(value, ObjectValue):
-        if value.kind == "instance":
-            raise TypeError(
-                f"an object with a class or prototype ({value.name}) cannot be restored"
-            )
         parts = [value.kind, value.held, dict(value)]
     elif isinstance(value, ArrayValue):
         parts = ["array", len(value), value.properties()]

@@ -29,6 +29,7 @@ from vgd_kernel.model.js.kinds import (
     Lent,
     ObjectValue,
     SymbolValue,
+    subclass_of,
 )
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
@@ -68,6 +69,7 @@ class Form(IntEnum):
     LENT = 23  # Node.js's number, typeof, text
     HELD = 24  # Python's number, name of the class, properties or nil
     ARRAY = 25  # length, properties; for an array with holes or named keys
+    SUBCLASS = 26  # Node.js's number, class name (not back), the form of its built-in type
 
 
 _MARKS = {form: msgpack.ExtType(form, b"") for form in Form}
@@ -130,7 +132,10 @@ class Codec:
             body = {_atom(key): self._packed(item, seen, depth + 1) for key, item in named.items()}
         elif parts is not None:
             body = [self._packed(item, seen, depth + 1) for item in parts]
-        return body if form is None else [_MARKS[form], *map(_atom, head), body]
+        packed = body if form is None else [_MARKS[form], *map(_atom, head), body]
+        if (subclass := subclass_of(value)) is not None and subclass in self._lent:
+            return [_MARKS[Form.SUBCLASS], self._lent[subclass], packed]
+        return packed
 
     def _taken_apart(self, value: Any) -> tuple[Form | None, tuple[Any, ...], Any]:
         """Return the form of a value (None: an object or array), its head and its parts."""
@@ -207,6 +212,10 @@ class Codec:
 
     def _formed(self, value: list[Any], seen: list[Any]) -> Any:
         form, *head, parts = value
+        if form is Form.SUBCLASS:
+            target = self._formed(parts, seen)
+            target.subclass = self._borrow(Lent, *head)
+            return target
         target = self._shell(form, head, parts)
         seen.append(target)
         if form is Form.ARRAY:

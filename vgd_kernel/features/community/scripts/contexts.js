@@ -87,8 +87,6 @@ function isRestorable(object, views) {
   }
   if (types.isDate(object) && views.size === views.set(object).size) return false;
   if (types.isRegExp(object)) return !object.lastIndex && !Object.keys(object).length;
-  const isCollection = types.isMap(object) || types.isSet(object);
-  if (isCollection && !['Map', 'Set'].includes(object.constructor.name)) return false;
   const keepsKeys = !(types.isDate(object) || types.isSet(object));
   const isData = key => {
     const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key);
@@ -142,7 +140,7 @@ class Key {
   pack(visit) {
     Object.assign(probe, { at: 0, isLive: false, key: this, visit });
     try {
-      probe.frame(this.record);
+      codec.withSubclasses(() => probe.frame(this.record));
       this.size = probe.at;
       return true;
     } catch (error) {
@@ -193,7 +191,7 @@ class Key {
     const wasExact = this.isExact;
     if (this.hasChanged(examine.bind(null, new Map()))) {
       this.changedAt = this.savedAt;
-      border.notify('context.save', ...this.record);
+      codec.withSubclasses(() => border.notify('context.save', ...this.record));
     }
     if (wasExact && !this.isExact && !this.isLive)
       border.notify('context.inexact', ...this.scope.place, this.name);

@@ -9,6 +9,7 @@ const [UNDEFINED, DATE, BIGINT, UTF16] = [1, 2, 3, 4];
 const [AGAIN, ERROR, SET, MAP, REGEXP, TYPED, INSTANCE, LENT, HELD, ARRAY] = [
   16, 17, 18, 19, 20, 21, 22, 23, 24, 25
 ];
+const SUBCLASS = 26;
 const MAX_DEPTH = 200;
 const MAX_BYTES = 256 * 2 ** 20;
 const [FIRST_MS, LAST_MS] = [-62135596800000, 253402300799999]; // Python's years 1 to 9999
@@ -28,6 +29,7 @@ const tickets = new FinalizationRegistry(number => {
   codec.heldCount--;
 });
 let lastNumber = 0;
+let marksSubclasses = false;
 
 const tooMuch = (seen, limit) =>
   new RangeError(`A value for Python ${seen}, and the limit is ${limit}. Send it in chunks`);
@@ -54,6 +56,18 @@ const staysWhole = value =>
   types.isWeakMap(value) ||
   types.isWeakSet(value);
 
+/** Whether an object is of a built-in type that Python can store, but has another prototype. */
+function isSubclassed(value, prototype) {
+  const isBuiltIn =
+    Array.isArray(value) ||
+    value instanceof Error ||
+    ['Date', 'Map', 'NativeError', 'RegExp', 'Set', 'TypedArray'].some(x => types[`is${x}`](value));
+  if (!isBuiltIn || prototype === Array.prototype || prototype === Buffer.prototype) return false;
+  const type = prototype && Object.hasOwn(prototype, 'constructor') && prototype.constructor;
+  if (type?.prototype !== prototype || type.name === 'AggregateError') return true;
+  return !Function.prototype.toString.call(type).endsWith('{ [native code] }'); // of any realm
+}
+
 function attempt(call) {
   try {
     return call() ?? null;
@@ -68,7 +82,9 @@ class Packer extends Writer {
   /** The results of an instance's own `toString` and `toJSON`, which Python cannot call. */
   conversions(value) {
     const text = attempt(() => String(value));
-    const json = attempt(() => value.toJSON && JSON.stringify(value));
+    const json = attempt(
+      () => ((value.toJSON || types.isBoxedPrimitive(value)) && JSON.stringify(value)) || null
+    );
     return [text, json];
   }
 
@@ -112,8 +128,9 @@ class Packer extends Writer {
         return this.extension(BIGINT, Buffer.from(value.toString(16)));
     }
     if (value === null) return this.byte(0xc0);
-    if (Buffer.isBuffer(value)) return this.binary(value);
     const prototype = Object.getPrototypeOf(value);
+    if (marksSubclasses && isSubclassed(value, prototype)) return this.subclass(value, depth);
+    if (Buffer.isBuffer(value)) return this.binary(value);
     const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
     if (!isPlain && types.isDate(value)) {
       const ms = value.getTime();
@@ -133,6 +150,16 @@ class Packer extends Writer {
     return isPlain && !converts ? this.properties(value, depth) : this.special(value, depth);
   }
 
+  subclass(value, depth) {
+    if (this.seen.has(value)) return this.form(AGAIN).number(this.seen.get(value));
+    if (depth > MAX_DEPTH) throw tooMuch('is nested too deeply', `${MAX_DEPTH} levels`);
+    this.seen.set(value, this.seen.size);
+    if (types.isDate(value) || Buffer.isBuffer(value)) return this.instance(value, depth);
+    this.form(SUBCLASS, this.lend(value), String(value.constructor?.name ?? ''));
+    if (!Array.isArray(value)) return this.special(value, depth);
+    return this.form(ARRAY, value.length).properties(value, depth);
+  }
+
   special(value, depth) {
     if (types.isNativeError(value) || value instanceof Error) {
       const { name, message } = value;
@@ -148,8 +175,11 @@ class Packer extends Writer {
     if (types.isRegExp(value)) return this.form(REGEXP).items([value.source, value.flags], depth);
     if (types.isTypedArray(value))
       return this.form(TYPED, value[Symbol.toStringTag]).items(value, depth);
-    if (types.isBoxedPrimitive(value) || staysWhole(value))
-      return this.whole(value, String(value.constructor?.name ?? ''));
+    if (staysWhole(value)) return this.whole(value, String(value.constructor?.name ?? ''));
+    return this.instance(value, depth);
+  }
+
+  instance(value, depth) {
     const name = String(value.constructor?.name ?? '');
     this.form(INSTANCE, this.lend(value), name, ...this.conversions(value));
     return this.properties(value, depth);
@@ -262,6 +292,11 @@ class Unpacker extends Reader {
       }
       case ARRAY:
         return this.fill(this.note(Object.assign([], { length: this.value() })));
+      case SUBCLASS: {
+        const [original, index] = [lent.get(this.value()), this.seen.length];
+        const copy = Object.setPrototypeOf(this.value(), Object.getPrototypeOf(original));
+        return isDeepStrictEqual(copy, original) ? (this.seen[index] = original) : copy;
+      }
       case REGEXP:
         return this.note(new RegExp(...this.items()));
       case TYPED:
@@ -285,7 +320,7 @@ class Unpacker extends Reader {
       Object.defineProperty(copy, key, Object.getOwnPropertyDescriptor(original, key));
     this.fill(copy, undefined, true);
     // Node-RED's clones share built-in objects such as a URL
-    const isCopied = isClone && !original[Symbol.toStringTag];
+    const isCopied = isClone && Object.prototype.toString.call(original) === '[object Object]';
     const isSame = !isCopied && isDeepStrictEqual({ ...copy }, { ...original });
     return isSame ? (this.seen[index] = original) : copy;
   }
@@ -313,6 +348,16 @@ const codec = {
     packer.at = 0;
     packer.frame(value);
     return Buffer.from(packer.bytes.subarray(0, packer.at));
+  },
+  /** Pack with the subclasses of built-in types marked, so that Python does not store them. */
+  withSubclasses(call) {
+    const before = marksSubclasses;
+    marksSubclasses = true;
+    try {
+      return call();
+    } finally {
+      marksSubclasses = before;
+    }
   },
   /** May be replaced, to give methods to the objects of Python. */
   adopt() {},

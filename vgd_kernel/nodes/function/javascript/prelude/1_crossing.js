@@ -60,6 +60,16 @@ function isIrregular(array) {
 }
 // A date that is invalid, or outside Python's years 1 to 9999.
 const isOddDate = value => isDate(value) && !(value > -62135510400000 && value < 253402214400000);
+const BUILT_IN =
+  /^(Array|Buffer|Date|Map|RegExp|Set|(Eval|Range|Reference|Syntax|Type|URI)?Error|(Big)?(Int|Uint|Float)\d+(Clamped)?Array)$/;
+// Whether an object is of a type that the host can store, but has another prototype.
+function isSubclassed(value) {
+  const proto = Object.getPrototypeOf(value);
+  if (Array.isArray(value)) return !Array.isArray(proto);
+  if (proto === Buffer.prototype || (!isError(value) && [null, 'instance'].includes(kindOf(value))))
+    return false;
+  return !(proto && Object.hasOwn(proto, 'constructor') && BUILT_IN.test(proto.constructor.name));
+}
 function simple(value, seen) {
   if (plain(value)) return true;
   if (
@@ -74,7 +84,7 @@ function simple(value, seen) {
   seen.add(value);
   if (Array.isArray(value)) {
     for (const item of value) if (item === undefined || !simple(item, seen)) return false;
-    return !isIrregular(value);
+    return !isIrregular(value) && !isSubclassed(value);
   }
   for (const key of Object.keys(value))
     if (key === '$vgd' || value[key] === undefined || !simple(value[key], seen)) return false;
@@ -243,6 +253,8 @@ function packed(value, seen, ids) {
         : { $vgd: 'l', k: typeof value, i: lend(value), d: String(value) };
   }
   value = rawOf(value);
+  if (ids.isExact && isSubclassed(value))
+    return { $vgd: 'k', k: 'instance', c: value.constructor?.name, w: true, i: lend(value) };
   if (isOddDate(value)) return ids.lossy ? null : special(value, 'date', seen, ids);
   if (isDate(value)) return { $vgd: 'd', v: value.getTime() };
   if (value instanceof Buffer || (ids.lossy && isBytes(value)))
@@ -315,6 +327,11 @@ function gone(msg) {
 }
 const pack = value =>
   simple(value, new Set()) ? value : packed(value, count(value, new Map()), new Map());
+// Like pack, but a subclass of a built-in type is an instance, which the host does not store.
+const exactly = value =>
+  simple(value, new Set())
+    ? value
+    : packed(value, count(value, new Map()), Object.assign(new Map(), { isExact: true }));
 // Like pack, but reduced to the host's types: a Map becomes an object, and functions are dropped.
 const plainly = value =>
   simple(value, new Set())

@@ -21,9 +21,10 @@ function loses(value, seen = new Set()) {
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++)
       if (!plain(value[i]) && loses(value[i], seen)) return true;
-    return isIrregular(value);
+    return isIrregular(value) || isSubclassed(value);
   }
   if (isPlain(value)) return Object.values(value).some(item => !plain(item) && loses(item, seen));
+  if (isSubclassed(value)) return true;
   if (isDate(value)) return isOddDate(value);
   return !(value instanceof Buffer || value instanceof HostObject);
 }
@@ -414,7 +415,7 @@ const REQUESTS = {
     agree(slot, text);
     return answer;
   },
-  exact: slot => JSON.stringify(pack(valueIn(slot))) ?? 'null'
+  exact: slot => JSON.stringify(exactly(valueIn(slot))) ?? 'null'
 };
 // A request begins with "?", or with "!" when the answer to the first attempt was lost.
 function answerRequest(text) {
