@@ -88,6 +88,7 @@ class FakeContext(CooperationMixin):
         self.run_id = self.run_name = "run"
         self.only_receiver: Callable[[Message], Any] | None = None
         self.completion_heard = True
+        self.status_heard = False
         self.order_is_seen = self.may_defer = False
         self.failures_are_read = True
         self.wire_counts = (1,) * outputs

@@ -170,6 +170,10 @@ class NodeContext(CooperationMixin):
         return reports.completed is not None or self.id in reports.routing.completes
 
     @property
+    def status_heard(self) -> bool:
+        return self._components.reports.routing.hears_status(self._node)
+
+    @property
     def may_defer(self) -> bool:
         """Whether no hook, checkpoint, listener, tap or receiver needs a computed payload."""
         components, plan = self._components, self._node.plan

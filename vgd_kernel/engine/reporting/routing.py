@@ -159,12 +159,17 @@ class Routing:
         listener.receive(msg)
 
     def status(self, node: RunningNode, status: Mapping[str, Any]) -> None:
+        for listener in self._status_listeners(node):
+            self._deliver(listener.node, {"status": {**status, "source": node.source()}})
+
+    def hears_status(self, node: RunningNode) -> bool:
+        return next(self._status_listeners(node), None) is not None
+
+    def _status_listeners(self, node: RunningNode) -> Iterator[_Listener]:
         for chain in self._chains(node):
             for reporter, container in chain:
                 listeners = self._in_scope(self._statuses.get(container, []), reporter)
-                for listener in listeners:
-                    report = {**status, "source": node.source()}
-                    self._deliver(listener.node, {"status": report})
+                yield from listeners
                 if listeners or f"{container}:status" in self._nodes:
                     break
 

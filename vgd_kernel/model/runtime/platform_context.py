@@ -60,6 +60,10 @@ class PlatformContext(Context, Protocol):
         """Whether `done` has any listener."""
 
     @property
+    def status_heard(self) -> bool:
+        """Whether a status node gets this node's status."""
+
+    @property
     def may_defer(self) -> bool:
         """Whether every receiver of a message sent now accepts a `Deferred` table."""
 

@@ -169,6 +169,7 @@ class JavaScriptFunction:
             "date": _date,
             "env": _environment,
             "environment": lambda: dict(process),
+            "statusHeard": lambda key: RUNNING[key]._ctx.status_heard,
         }
 
     def _define(self) -> None:
@@ -185,7 +186,7 @@ class JavaScriptFunction:
         self._around = self._wiring()
         spec = {
             "id": ctx.id,
-            "name": ctx.name,
+            "name": ctx.name if "name" in config.model_fields_set else None,
             "path": ctx.env("NR_NODE_PATH"),
             "outputs": config.outputs,
             "libs": modules,

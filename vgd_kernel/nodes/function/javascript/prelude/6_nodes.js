@@ -85,7 +85,7 @@ const vgd = (globalThis.__vgd = {
         self.op('l', level, args.map(printed).join(' '));
     self.node = {
       id: spec.id,
-      name: spec.name,
+      name: spec.name ?? undefined,
       path: spec.path,
       outputCount: spec.outputs,
       log: log('info'),
@@ -101,6 +101,9 @@ const vgd = (globalThis.__vgd = {
           throw new TypeError(
             'Cannot read properties of ' + status + " (reading 'hasOwnProperty')"
           );
+        const lacksText = Object.hasOwn(status, 'text') && (status.text ?? null) === null;
+        if (lacksText && askHost('statusHeard', key))
+          throw new TypeError(`Cannot read properties of ${status.text} (reading 'toString')`);
         report(
           self,
           'u',
