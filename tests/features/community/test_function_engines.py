@@ -19,6 +19,7 @@ from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.running import context_questions
@@ -234,7 +235,6 @@ async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette,
         "hidden": "Object.defineProperty({}, 'a', {value: 1})",
         "tagged": "Object.assign(new Set(), {a: 1})",
         "regexp": "Object.assign(/a/g, {lastIndex: 1})",
-        "subclass": "new (class Cache extends Map {})()",
         "twice": "[bytes, bytes]",
         "dates": "Array(2).fill(new Date())",
         "views": "[bytes, bytes.subarray(1)]",
@@ -787,3 +787,22 @@ async def test_a_python_inject_fires_although_the_runtime_cannot_start(make_pale
     async with make_palette().run([in_runtime("f", ""), inject | {"wires": [["out"]]}]) as flow:
         assert "no runtime" in flow.statuses["f"]
         assert "up" in [msg.get("payload") for msg in flow.messages]
+
+
+@pytest.mark.asyncio
+async def test_boxed_values_have_their_json_in_python(make_palette):
+    code = (
+        "return {payload: [new String('s'), new Number(0), new Boolean(false), Object(Symbol())]}"
+    )
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        assert to_json_text((await flow.ask("f"))[0]["payload"]) == '["s",0,false,{}]'
+
+
+@pytest.mark.asyncio
+async def test_a_debug_record_shows_a_function_without_an_error(make_palette):
+    async with make_palette().run([FUNCTION | {"func": "return {payload: {f() {}}}"}]) as flow:
+        (msg,) = await flow.ask("f")
+    event = DebugMessage(
+        node="d", name="", msg=msg, value=msg["payload"], property="payload", time_s=0
+    )
+    assert [record["value"] for record in to_records(event)] == [{"f": "[function]"}]

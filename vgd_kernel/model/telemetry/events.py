@@ -124,7 +124,7 @@ class DebugMessage:
         The HTTP request and response of a message are not data, and are exempt.
         """
         shown = self.msg if whole or self.property == "msg" else {self.property: self.value}
-        to_jsonable({key: shown[key] for key in shown if key not in SHARED_KEYS}, strict=True)
+        to_jsonable({key: shown[key] for key in shown if key not in SHARED_KEYS}, strict="python")
 
 
 class LoggedValue(str):

@@ -17,7 +17,7 @@ from typing import Any, Literal
 from uuid import UUID
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.kinds import FunctionValue, Lent, ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.security.redaction import redact, spared
 
@@ -26,6 +26,9 @@ MARK = "$vgd"
 
 Numbers = Literal["null", "marked", "kept"]
 """The form of NaN and infinities: null, an object with `MARK`, or unchanged."""
+
+Strictness = bool | Literal["python"]
+"""Whether a value without a JSON form is an error; with ``python``, only a Python object is."""
 
 _ODD = {"NaN": math.nan, "Infinity": math.inf, "-Infinity": -math.inf}
 
@@ -36,7 +39,7 @@ MAX_DEPTH = 100
 """Nesting that is followed; deeper (or cyclic) values are an error."""
 
 
-def to_jsonable(value: Any, *, strict: bool = False, numbers: Numbers = "null") -> Any:
+def to_jsonable(value: Any, *, strict: Strictness = False, numbers: Numbers = "null") -> Any:
     """Return ``value`` in the types that JSON has.
 
     Args:
@@ -119,7 +122,7 @@ def _is_marked_number(data: dict[str, Any]) -> bool:
 
 
 def _convert(
-    value: Any, path: str, around: tuple[int, ...], *, strict: bool, numbers: Numbers
+    value: Any, path: str, around: tuple[int, ...], *, strict: Strictness, numbers: Numbers
 ) -> Any:
     if value is None or isinstance(value, bool):
         return value
@@ -160,10 +163,12 @@ def _convert(
 
 
 def _convert_other(
-    value: Any, path: str, around: tuple[int, ...], *, strict: bool, numbers: Numbers
+    value: Any, path: str, around: tuple[int, ...], *, strict: Strictness, numbers: Numbers
 ) -> Any:
     if value is UNDEFINED:
         return None
+    if isinstance(value, Lent) and strict is not True:
+        return "[function]" if isinstance(value, FunctionValue) else redact(value.text)
     if isinstance(value, (bytes, bytearray, memoryview)):
         return {"type": "Buffer", "data": list(bytes(value))}
     if isinstance(value, datetime.datetime):
