@@ -193,3 +193,15 @@ def test_branches_share_the_body_of_a_request(first, expected):
 @pytest.mark.parametrize("name", sorted({*flow_files.names("")} - {"lat3"}))  # it has a module
 def test_the_ordinary_flows_of_the_benchmarks_stay(name):
     assert differences(flow_files.read(name)) == {}
+
+
+def test_a_shared_object_is_named_by_its_context_key():
+    (difference,) = differences(tab("flow.get('readings').push(msg.a)")).values()
+    assert 'the context key "readings"' in difference.cause
+
+
+def test_parts_that_may_be_undefined_matter_only_to_nodes_that_read_them():
+    clear, fill = "msg.parts = undefined; return msg", "msg.parts = {id: 1}; return msg"
+    assert differences(tab(clear, {"type": "switch"}))
+    assert not differences(tab(clear))
+    assert not differences(tab(fill, {"type": "join"}))

@@ -60,6 +60,19 @@ LIVE = [
     ("{f: x => x + 1, n: 1}", "v.f(v.n)", "msg.v.n++"),
     ("setTimeout(() => {}, 1)", "[clearTimeout(v), typeof v.hasRef()]", None),
 ]
+SUBCLASSES = [
+    *(
+        f"new (class Own extends {base} {{}})()"
+        for base in ("Array", "Map", "Set", "Date", "Error")
+    ),
+    *(
+        f"{{in: [new (class Own extends {base} {{}})()]}}"
+        for base in ("Array", "RegExp", "Int8Array")
+    ),
+    "Object.setPrototypeOf(Buffer.alloc(1), Object.create(Buffer.prototype))",
+    "new Map([[1, Object.setPrototypeOf([], {__proto__: Array.prototype})]])",
+]
+BUILT_INS = ["[1]", "new Map()", "new Date(0)", "new TypeError()", "Buffer.alloc(1)", "/a/"]
 
 
 def change(to, to_type, target="v", target_type="msg"):
@@ -153,6 +166,66 @@ def burst_of(seed):
     return [*rng.choice(BURSTS), *steps, report], True
 
 
+def move(source, to):
+    return {"type": "change", "rules": [{"t": "move", "p": source, "to": to, "tot": "msg"}]}
+
+
+def switch(name, test, **operands):
+    return {"type": "switch", "property": name, "rules": [{"t": test, **operands}]}
+
+
+NAMES = [
+    "a",
+    "payload",
+    "topic",
+    "complete",
+    "reset",
+    "parts",
+    "delay",
+    "flush",
+    "template",
+    "schema",
+    "key",
+]
+PAYLOADS = ["1", "'a,b'", "[1, undefined]", "{t: undefined, u: 1}", "{t: {}}", "[undefined]"]
+
+
+def gaps_of(seed):
+    """Return a chain whose messages have properties that are present but undefined."""
+    rng = random.Random(seed)
+    gaps = rng.sample(NAMES, rng.randint(1, 2))
+    paths = [*gaps, *gaps, "b", "payload", "payload.t", "payload.t.x", "complete"]
+    one, other = rng.choice(paths), rng.choice(paths)
+    join = {"type": "join", "mode": "custom", "count": rng.choice("12"), "key": "topic"}
+    search = {"t": "change", "p": one, "from": "a", "fromt": "str", "to": other, "tot": "msg"}
+    scale = {"minin": "0", "maxin": "1", "minout": "0", "maxout": "9", "action": "scale"}
+    once = {"op1type": "pay", "op2type": "nul", "duration": "0", "reset": rng.choice(["", "1"])}
+    nodes = [
+        move(one, other),
+        move(gaps[0], rng.choice(NAMES)),
+        change(one, "msg", other),
+        change(one, "jsonata", other),
+        {"type": "change", "rules": [search]},
+        {"type": "change", "rules": [{"t": "delete", "p": one}]},
+        switch(one, rng.choice(["null", "nnull", "empty", "nempty", "else"])),
+        switch(one, rng.choice(["eq", "neq", "cont", "hask"]), v=other, vt="msg"),
+        switch("payload", "hask", v="t", vt="str"),
+        SPLIT,
+        {"type": "join", "mode": "auto"},
+        join | {"build": rng.choice(["array", "string", "object", "merged"]), "joiner": ","},
+        {"type": "batch", "mode": "count", "count": 1, "overlap": 0, "honourParts": seed % 2 > 0},
+        {"type": "json", "property": one},
+        {"type": "range", "property": one, **scale},
+        {"type": "rbe", "func": "rbe", "property": one, "topi": "topic"},
+        {"type": "template", "field": one, "template": rng.choice(["", "{{" + other + "}}"])},
+        {"type": "trigger", **once},
+    ]
+    fill = f"msg.payload = {rng.choice(PAYLOADS)}; msg.topic = 'a';"
+    fill += "".join(f" msg.{name} = undefined;" for name in gaps)
+    shown = "JSON.stringify(msg, (key, v) => key === '_msgid' || key === 'id' ? 0 : v ?? `${v}`)"
+    return [fill, *rng.sample(nodes, rng.randint(1, 2)), f"node.warn('={seed} ' + {shown});"], True
+
+
 def flow_of(seeds, *, translated=True, grammar=steps_of):
     entries, env = [], [{"name": "J", "type": "json", "value": '{"n": 0}'}]
     for seed in seeds:
@@ -232,15 +305,14 @@ async def untranslated(seeds, expected, folder, caplog):
 
 
 async def all_in_node_red(seeds, expected, folder, caplog):
-    log, _ = await play(seeds, {NodeRedDemand: NodeRedDemand(lambda entry: "Asked for.")})
+    log, _ = await play(seeds, ALL_IN_RUNTIME)
     compare(answers_in(log, seeds), expected)
 
 
 async def without_nodejs(seeds, expected, folder, caplog):
     """A function gives the right answer, or has a warning."""
     for translated in (True, False):
-        missing = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
-        log, warned = await play(seeds, missing, translated=translated)
+        log, warned = await play(seeds, NO_RUNTIME, translated=translated)
         answers = answers_in(log, seeds)
         assert 0 < len(warned) < len(seeds)
         compare({seed: answers[seed] for seed in answers.keys() - warned}, expected)
@@ -295,6 +367,53 @@ def test_a_rate_limiter_in_python_clones_instances(tmp_path):
     }
     log, _ = asyncio.run(play(answers, presses=1, state=tmp_path / "state.sqlite"))
     assert answers_in(log, answers) == {str(seed): [text] for seed, text in answers.items()}
+
+
+NO_RUNTIME = {NodeRedRuntime: NodeRedRuntime(lambda: "No Node.js.")}
+ALL_IN_RUNTIME = {NodeRedDemand: NodeRedDemand(lambda entry: "Asked for.")}
+
+
+@pytest.mark.integration
+def test_undefined_properties_give_the_answers_of_node_reds_runtime():
+    seeds = range(300)
+    expected = answers_in(asyncio.run(play(seeds, ALL_IN_RUNTIME, grammar=gaps_of))[0], seeds)
+    log, warned = asyncio.run(play(seeds, NO_RUNTIME, grammar=gaps_of))
+    answers = answers_in(log, seeds)
+    assert len(warned) < len(seeds) / 5
+    compare({seed: answers[seed] for seed in answers.keys() - warned}, expected, gaps_of)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("services", [NO_RUNTIME, ALL_IN_RUNTIME], ids=["python", "node-red"])
+def test_a_restart_leaves_out_subclasses_of_built_in_types(services, tmp_path, caplog):
+    values = SUBCLASSES + BUILT_INS
+    seeds = range(len(values))
+
+    def grammar(seed):
+        report = f"node.warn('={seed} ' + typeof flow.get('k{seed}'));"
+        return [f"{report} flow.set('k{seed}', {values[seed]});"], True
+
+    for _ in range(2):
+        log, _ = asyncio.run(
+            play(seeds, services, presses=1, state=tmp_path / "s", grammar=grammar)
+        )
+    for value, (seed, answers) in zip(values, answers_in(log, seeds).items(), strict=True):
+        assert answers == ["undefined" if value in SUBCLASSES else "object"], value
+        assert (f"Could not save 'k{seed}'" in caplog.text) == (value in SUBCLASSES), value
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("services", [{}, ALL_IN_RUNTIME], ids=["python", "node-red"])
+def test_a_status_without_text_throws_if_a_status_node_listens(services):
+    code = "try { node.status({text: msg.no}); } catch (error) { msg.a = error.message; }"
+
+    def grammar(seed):
+        report = f"node.warn(`={seed} ${{node.name}} ${{msg.a}}`); return;"
+        return [code + report, *[{"type": "status"}] * seed], True
+
+    log, _ = asyncio.run(play([0, 1], services, presses=1, grammar=grammar))
+    thrown = "undefined Cannot read properties of undefined (reading 'toString')"
+    assert answers_in(log, [0, 1]) == {"0": ["undefined undefined"], "1": [thrown]}
 
 
 @pytest.mark.long

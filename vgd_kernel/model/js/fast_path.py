@@ -52,6 +52,10 @@ _CONVERTED = Difference(
     "may convert, sort or evaluate the values of a JavaScript function",
     "undefined, NaN, holes in arrays or emoji may give another result",
 )
+_WITHOUT_PARTS = Difference(
+    "may set msg.parts to undefined or null", "a switch, join or batch node accepts that message"
+)
+_SETS_PARTS = re.compile(r"""(?:(?:\.parts|\[['"]parts['"]\])\s*=|[{,]\s*parts\s*:)(?!=|\s*\{)""")
 _EMULATED = "it runs in an emulation, where that may give another result"
 _CODES = ("func", "initialize", "finalize")
 _PLAIN = frozenset({"array", "copy", "object", MESSAGE, PART})
@@ -136,6 +140,11 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         for entry, _ in members if functions else ():
             if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
                 result[str(entry["id"])] = _CONVERTED
+        if any(entry["type"] in ("batch", "join", "switch") for entry, _ in members):
+            setters = [e["id"] for e, _ in members if _SETS_PARTS.search(str(e.get("func")))]
+            result |= {
+                id: _WITHOUT_PARTS for id, _ in functions if id in setters and id not in result
+            }
         users = [
             id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
         ]
@@ -146,12 +155,25 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
             is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
             is_stale = id in readers and PART in total.changed
             if is_copied or is_stale or id in users:
-                result.setdefault(id, _SHARED)
+                result.setdefault(
+                    id, _sharing_of(shared & use.stored.union(use.inspected, *use.links))
+                )
             elif shared and not users:
                 result.setdefault(id, _SHARED_BY_OTHERS)
             elif use.typed and interprets:
                 result.setdefault(id, _INTERPRETED)
     return result
+
+
+def _sharing_of(places: Objects) -> Difference:
+    """Return the difference of a function that shares objects, with the keys that are known."""
+    keys = sorted(place.removeprefix(KEY) for place in places - {KEY} if place.startswith(KEY))
+    if not keys:
+        return _SHARED
+    names = " or ".join(f'"{key}"' for key in keys)
+    return _SHARED._replace(
+        cause=f"may share an object between the context key {names} and a message or another key"
+    )
 
 
 def _is_exact(entry: Entry) -> bool:
@@ -232,7 +254,9 @@ def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference])
     tabs = _connected_tabs(entries)
     groups = {str(entry["id"]): tabs.find(str(entry.get("z"))) for entry in entries}
     unproven = {
-        groups[id] for id, each in inexact.items() if each not in (_CONVERTED, _INTERPRETED)
+        groups[id]
+        for id, each in inexact.items()
+        if each not in (_CONVERTED, _INTERPRETED, _WITHOUT_PARTS)
     }
     unproven &= {groups[str(entry["id"])] for entry in entries if may_keep_objects(entry)}
     return {id for id, group in groups.items() if group in unproven}
@@ -355,8 +379,9 @@ def _use_of_code(source: str) -> _Use | Difference:
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED
-    if any(" " in name for a, b in combinations(places.values(), 2) for name in a & b):
-        return _SHARED  # an object that it makes and stores twice outlasts this code
+    for a, b in combinations(sorted(places), 2):
+        if any(" " in name for name in places[a] & places[b]):
+            return _sharing_of(frozenset({a, b}))  # an object stored twice outlasts this code
     changed |= {PART} if changed & in_contexts & sent & (messages | {MESSAGE}) else SCALAR
     places[PART] = sent
     return _Use(

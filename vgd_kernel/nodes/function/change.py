@@ -478,11 +478,10 @@ def _move_plain(name: str, to: str, between: str) -> Step:
     """Move a top-level property, with the same result as the four steps through ``between``."""
 
     def step(msg: Message) -> bool:
-        if name in msg:
-            item = msg.pop(name)
-            msg[to] = item
-        else:
+        if (item := msg.pop(name, UNDEFINED)) is UNDEFINED:
             msg.pop(to, None)
+        else:
+            msg[to] = item
         msg.pop(between, None)
         return True
 

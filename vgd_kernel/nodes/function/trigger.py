@@ -310,6 +310,10 @@ class Topics:
         if "reset" in msg:
             return True
         payload = msg.get("payload")
+        if payload is UNDEFINED and self._plan.reset:
+            raise ThrownError(
+                "Cannot read properties of undefined (reading 'toString')", kind="TypeError"
+            )
         return (
             bool(self._plan.reset)
             and payload is not None

@@ -274,7 +274,7 @@ class Splitter:
             self._rest_text = pieces.pop() if pieces else ""
             self._send(msg, pieces)
         else:
-            parts["count"] = len(pieces)
+            parts["index"], parts["count"] = 0, len(pieces)  # in Node-RED's order
             self._send(msg, pieces)
             self._index = 0
         self._ctx.done(msg)
