@@ -44,6 +44,11 @@ _CORE = _SELF_CONTAINED | _SUPERVISED | _WEBSOCKETS | LISTENERS | {
     "tcp out", "tcp request", "udp in", "udp out", "websocket in", "websocket out",
 }  # fmt: skip
 _CONTEXT = re.compile(r"\b(?:flow|global)(?:Context)?\b|^env$")
+_KEEPS_MESSAGE = re.compile(
+    r"(?:\.set\([^,]+,|\.push\(|\.unshift\(|[^=!]=)\s*msg\s*[,;)\n]"
+    r"|set(?:Timeout|Interval)\([^;]*\bmsg\b|set(?:Timeout|Interval)\([^{;]*\{[^}]*\bmsg\b"
+)
+_RETURNS_MESSAGE = re.compile(r"\breturn[\s\[]*(?:\w+,\s*)*msg\b")
 _SENDS_SEVERAL = re.compile(r"\bsend\b|\breturn\b(?!\s*(?:[{};]|(?:msg|null)\s*(?:[;}]|$)))", re.M)
 
 
@@ -162,8 +167,21 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     )
     advice = "If that order matters, do its work in a function node."
     warnings += [_warning(node, text, advice) for node in _reordering(plan, islands, sharing)]
+    text = "It gets a copy. Unlike in Node-RED, it does not change a message that a function keeps"
+    advice = "To get the same result in both, send a clone of that message."
+    warnings += [_warning(node, text, advice) for node in _changing_copies(plan, others)]
     holders = frozenset(node.id for node in others if _holds_objects(node))
     return replace(islands, warnings=tuple(warnings), refreshed=holders)
+
+
+def _changing_copies(plan: Plan, nodes: Collection[NodePlan]) -> Iterator[NodePlan]:
+    """Yield the mqtt out nodes behind a function that may keep the very message that it returns."""
+    senders = _senders(plan)
+    for node in nodes:
+        before = _reach(senders, {node.id}) if node.builtin_type == "mqtt out" else set()
+        codes = [str(plan.nodes[id].entry.get("func")) for id in before]
+        if any(_KEEPS_MESSAGE.search(code) and _RETURNS_MESSAGE.search(code) for code in codes):
+            yield node
 
 
 def _reordering(plan: Plan, islands: Islands, sharing: Collection[str]) -> Iterator[NodePlan]:

@@ -128,7 +128,8 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
     for fault in [each for each in shown(deployment)["faults"] if each["kind"] != "starting"][1:]:
         say(f"vgd: {fault['text']}", error=True)
     for problem in deployment["problems"]:
-        if problem.get("code") == "file":  # only the worker can know these
+        is_loss = problem.get("code") == "engine" and not problem["node"]
+        if is_loss or problem.get("code") == "file":  # only the worker can know these
             say(f"vgd: warning: {problem['text']}", error=True)
     for line in () if as_json else url_lines(deployment):
         say(line)

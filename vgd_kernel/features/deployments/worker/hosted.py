@@ -21,7 +21,7 @@ from vgd_kernel.features.deployments.worker.hosted_wires import HostedWires
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker.saved_flow import SavedFlow
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
+from vgd_kernel.model.errors import FlowInvalidError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
@@ -64,6 +64,7 @@ class HostedFlow:
         self.since_s = time.time()
         self.is_resumed = order.resumptions > 0
         self.refused = ""
+        self._losses: list[Problem] = []  # those of unmodified nodes in the last update
         self.document = FlowDocument(order.flow)
         self.run: Run
         self.inspection = Inspection()
@@ -165,7 +166,7 @@ class HostedFlow:
         Raises:
             PlatformError: The run has stopped.
         """
-        self.refused = ""
+        self.refused, self._losses = "", []
         order = replace(order, resumptions=self.order.resumptions)  # numbering continues
         document = FlowDocument(order.flow)
         if self.wires is not None:
@@ -173,7 +174,10 @@ class HostedFlow:
             self.wires.apply_wiring(order.wiring)
         self._end_counters(is_reset=False)  # those of removed nodes are gone afterward
         try:
-            await self.run.deploy(document, kind, strict=order.strict)
+            deployed = await self.run.deploy(document, kind, strict=order.strict)
+            if text := deployed.warning:
+                action = "Check the state of these nodes."
+                self._losses = [Problem("warning", "", "", "", text, "", action, "engine")]
             if order.strict:
                 await self._refuse_left_out()
         except FlowInvalidError as error:
@@ -237,7 +241,7 @@ class HostedFlow:
             "name": self.order.name,
             "epoch": self.order.epoch,
             "revision": self.order.revision,
-            "problems": [problem.to_json() for problem in self.run.problems],
+            "problems": [problem.to_json() for problem in (*self.run.problems, *self._losses)],
             "faults": self.faults(),
             "refused": self.refused,
         }
