@@ -9,6 +9,11 @@ export function engineText({ name, reason }: TabEngine): string {
   return `This tab runs on the ${name} engine. ${reason}`.trim();
 }
 
+const ENGINE_NOTES = {
+  Python: 'This JavaScript runs in the built-in (Python) engine, without Node-RED.',
+  'Node-RED': "This JavaScript runs in Node-RED's runtime."
+};
+
 /** Names the engine of a JavaScript function in its form. */
 export function EngineNote({ entry }: { readonly entry: Entry }): JSX.Element | null {
   const { live } = useEditor();
@@ -20,7 +25,7 @@ export function EngineNote({ entry }: { readonly entry: Entry }): JSX.Element | 
     engines.get(entry.id) ?? inSubflow ?? engines.get(tabOf(entry)) ?? {};
   return (
     <p className="vgd-description vgd-form-intro" data-testid="form-engine">
-      {isRunning ? `Engine: ${name}. ${reason}` : 'The engine is chosen when the flow starts.'}
+      {isRunning ? `${ENGINE_NOTES[name]} ${reason}` : 'The engine is chosen when the flow starts.'}
     </p>
   );
 }

@@ -36,8 +36,12 @@ describe('the form of a function', () => {
       });
       return screen.getByTestId('form-engine').textContent.trim();
     };
-    expect(noteAfter({ kind: 'state', running: true })).toBe('Engine: Python.');
+    expect(noteAfter({ kind: 'state', running: true })).toBe(
+      'This JavaScript runs in the built-in (Python) engine, without Node-RED.'
+    );
     const engines = { f: { engine: 'node-red', reason: 'Why.' } };
-    expect(noteAfter({ kind: 'live', engines })).toBe('Engine: Node-RED. Why.');
+    expect(noteAfter({ kind: 'live', engines })).toBe(
+      "This JavaScript runs in Node-RED's runtime. Why."
+    );
   });
 });
