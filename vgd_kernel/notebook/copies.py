@@ -1,4 +1,7 @@
-"""Detects whether a flow differs from its run, jobs or deployments, and updates the latter two."""
+"""Detects whether a flow has changed since it was run, scheduled as a job or deployed.
+
+It also handles the canvas's requests to list and update those jobs and deployments.
+"""
 
 from __future__ import annotations
 

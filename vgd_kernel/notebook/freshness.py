@@ -1,4 +1,7 @@
-"""Reports to a canvas which nodes are stale, and which results the latest run reused."""
+"""Tracks which nodes are stale since the last run, and holds the results that a run may reuse.
+
+It reports the stale nodes and the reused results to the canvas.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,7 @@
 """The methods that add nodes, such as ``flow.read_table`` and ``node.filter_rows``.
 
+This module builds their signatures and help, and adds or reconfigures a node from their arguments.
+
 They are made on demand from the node types of a flow, so installed packages and ``@vgd.node`` have
 them too. Type checkers see those of the built-in types in ``vgd_kernel/node_stubs.pyi``.
 """

@@ -1,4 +1,8 @@
-"""A job run's folder and ``run.json``, and the protocols that record node history there."""
+"""Reads and writes a job run's ``run.json``, and declares the protocols for its node history.
+
+It also names the history subfolder, and the environment variables that pass the run's folder and
+append log to its processes.
+"""
 
 from __future__ import annotations
 

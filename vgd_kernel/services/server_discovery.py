@@ -1,4 +1,8 @@
-"""Discovers the Jupyter server, JupyterHub or space that a process belongs to."""
+"""Discovers the Jupyter server, JupyterHub or space that a process belongs to.
+
+It also lists the user's local servers, and writes the files that announce a starting server and the
+owner of a state folder.
+"""
 
 import contextlib
 import json

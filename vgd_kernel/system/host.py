@@ -1,4 +1,4 @@
-"""Capabilities and standard folders of the operating system.
+"""The operating system's capabilities, standard folders, environment and process resources.
 
 Other code checks for a capability, never for the name of the system.
 """

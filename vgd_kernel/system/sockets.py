@@ -1,4 +1,7 @@
-"""Socket options and local addresses. In place of Unix sockets, Windows has named pipes."""
+"""Portable socket options, network interface addresses, and private connections on one machine.
+
+A private connection uses a Unix socket, or a named pipe on Windows.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Runs a flow's test cases on the real engine in virtual time, and reports their results."""
+"""Runs a flow's test cases on the real engine in virtual time, and reports their results.
+
+It also provides the stubs that replace nodes during a test.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Converts NumPy and pandas values to native Python values.
 
+It also turns a table's row labels into columns, names column types, and warns about Arrow values
+that JSON cannot hold.
+
 Such scalars easily end up in messages: ``table["price"].mean()`` is a ``np.float64``, a count a
 ``np.int64``, a day a ``Timestamp``. JavaScript's rules must treat them as numbers and dates, and a
 table as a list of rows.

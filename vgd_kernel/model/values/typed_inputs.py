@@ -1,9 +1,11 @@
 """Compiles Node-RED's typed inputs (a value and its type) into getters and setters.
 
+It includes their value parsers: JSON, buffers, environment variables and context keys.
+
     evaluate = compile_input("payload.value", "msg", ctx)
     evaluate(msg)
 
-Whatever can be wrong before a message comes (a path, JSON, a pattern, JSONata) is found when the
+Errors that do not depend on a message (in a path, JSON, a pattern or JSONata) are found when the
 input is compiled. Source: Node-RED, ``evaluateNodeProperty``.
 """
 

@@ -1,5 +1,7 @@
 """Builds HTTP responses as Express does, for the http response node and ``msg.res``.
 
+It includes cookies, redirects and content negotiation by the ``Accept`` header.
+
 Source: Express 4, ``lib/response.js``; the packages cookie, etag, negotiator, encodeurl and
 content-disposition.
 """

@@ -1,4 +1,7 @@
-"""Builds the URL, headers, cookies, body and proxy of an http request node's request."""
+"""Builds the request of an http request node, and parses the cookies of its response.
+
+That covers the URL, headers, cookies and body, and the choice of a proxy.
+"""
 
 from __future__ import annotations
 

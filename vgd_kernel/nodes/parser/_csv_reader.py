@@ -1,4 +1,7 @@
-"""CSV parsers (RFC 4180 and Node-RED's legacy mode) for entire texts or sequences of lines."""
+"""The csv node's parsers (RFC 4180 and Node-RED's legacy mode), for texts or sequences of lines.
+
+The options, column names and quoting that the CSV writers share are also here.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Finds node fields that are set by Python expressions, and asks before an edit overwrites one."""
+"""Finds node fields that are set by Python expressions, and asks before an edit overwrites one.
+
+It also replaces the variable names that a user types into a formula with their values.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Text edits of chain statements: splitting, joining, moving and laying them out."""
+"""Splits, joins, moves and formats call chains like ``flow.inject().debug()``, in cell code."""
 
 from __future__ import annotations
 

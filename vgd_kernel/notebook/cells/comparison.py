@@ -1,4 +1,4 @@
-"""Compares the flow that the cells build with the flow on the canvas, whose node IDs differ.
+"""Helpers that compare the flow built by the cells with the canvas's, and translate node IDs.
 
 A node has a *live* ID in the kernel and on the canvas, which never changes, and a *fresh* ID, which
 a new execution of the code gives it.

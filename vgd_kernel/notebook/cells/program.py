@@ -1,4 +1,7 @@
-"""`Program`: the cells that build a flow, and the edits that keep them equal to its canvas."""
+"""`Program`: plans and commits the changes that keep a flow's cells in sync with its canvas.
+
+It also maps each node to its code, and to the variables that set its fields.
+"""
 
 from __future__ import annotations
 

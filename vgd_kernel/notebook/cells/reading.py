@@ -1,4 +1,6 @@
-"""Finds the recorded calls of an execution in the text of its cell.
+"""Locates the flow-building calls that were recorded during a cell's run in that cell's text.
+
+It also records the values of the arguments that a replay cannot evaluate.
 
 IPython runs a transformed cell, so line numbers mean nothing in the user's text. A call is found by
 the ordinal of its statement, and by its ordinal in that statement's tree.

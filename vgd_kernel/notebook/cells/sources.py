@@ -1,4 +1,7 @@
-"""Writes canvas edits of nodes that come from a flow file or a ``%%flow`` cell to that source."""
+"""Writes canvas edits back to the flow file or ``%%flow`` cell that defines the edited nodes.
+
+It also offers to save a large paste as a new flow file.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Detects cells, new or edited since they last ran, that extend a flow or set its variables."""
+"""Detects cells, new or edited since they last ran, that extend a flow or set its variables.
+
+It refuses a canvas edit that would change which nodes such a cell refers to.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Writes wire changes and node deletions into cell code, by splitting and joining call chains."""
+"""Writes wire changes and deletions of nodes and groups into cell code, by editing call chains."""
 
 from __future__ import annotations
 

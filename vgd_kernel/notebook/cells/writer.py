@@ -1,4 +1,6 @@
-"""Turns a target flow into the smallest change of a notebook's code.
+"""Computes the smallest change of a notebook's code that makes it build a given flow.
+
+It can also generate a new cell for a whole flow.
 
 Each phase resolves one kind of difference. It first tries the edit that a person would make, and
 falls back to an explicit statement after the building ones. `Editor` accepts an edit only if its

@@ -1,5 +1,7 @@
 """Per-node canvas edits, and their three-way merge with the flow that the code builds.
 
+It also redacts an edit's secrets for storage, and restores them.
+
 An `Edit` holds only the changed fields, both as the code built them and as they are on the canvas.
 That gives the three revisions for `vgd_kernel.model.revisions.three_way`: the base, the canvas
 (ours) and the current code (theirs).

@@ -1,4 +1,7 @@
-"""The API for a flow's canvas changes: ``flow.edits`` and the canvas's request handlers."""
+"""The API for a flow's canvas changes: ``flow.edits`` and the canvas's request handlers.
+
+It also previews the cell code that would result from writing those changes into the notebook.
+"""
 
 from __future__ import annotations
 

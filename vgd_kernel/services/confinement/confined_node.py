@@ -1,4 +1,7 @@
-"""Handlers for Python nodes that run in a sandbox or in their flow's own environment."""
+"""Handlers for Python nodes that run in a sandbox or in their flow's own environment.
+
+It also performs a sandboxed node's file operations, and locks the context stores for it.
+"""
 
 from __future__ import annotations
 

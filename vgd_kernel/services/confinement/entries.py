@@ -1,4 +1,7 @@
-"""Converts between a policy and a sandbox node, which travels with the flow document."""
+"""Adds a sandbox policy to a flow as a sandbox node, and reads the policy back from such nodes.
+
+That way, the policy travels with the flow document.
+"""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import asdict

@@ -1,4 +1,7 @@
-"""Restricts a process to listed files and ports with Landlock. See ``landlock(7)``."""
+"""Restricts a process to listed files and ports with Landlock. See ``landlock(7)``.
+
+The other sandbox modules also use its wrappers for raw system calls and ``prctl``.
+"""
 
 import ctypes
 import os

@@ -1,4 +1,6 @@
-"""Pickles values with out-of-band buffers, and tables as Arrow IPC streams.
+"""Pickles values, messages and node functions for other processes, and sends them over pipes.
+
+Buffers are sent out of band, and tables as Arrow IPC streams.
 
 A DataFrame is sent as Arrow if both sides have pyarrow, and as column arrays if only one does,
 because pandas then uses a string type that the other side cannot read.

@@ -1,4 +1,7 @@
-"""Handles ``peek.*`` requests: a node's last output as a pin, and message lists for old clients."""
+"""Handles ``peek.*`` requests: returns a node's last output as pinned test data.
+
+For older clients, it also lists the messages that a node received and sent.
+"""
 
 from __future__ import annotations
 

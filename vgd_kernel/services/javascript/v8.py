@@ -1,4 +1,7 @@
-"""The interface and bootstrap script shared by the two V8 backends, `direct` and `posted`."""
+"""The interface and bootstrap script shared by the two V8 backends, `direct` and `posted`.
+
+It also builds the errors for a missing mini-racer and for too little address space.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""`Move` maps paths across a file or folder rename; `notebook_nodes` applies it to flows."""
+"""`Move` computes the new paths and glob patterns after a file or folder is renamed.
+
+The submodule `notebook_nodes` applies it to flows.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,6 @@
-"""Forwards webhook requests from the port of ``vgd serve`` to the gateway of the deployments.
+"""Forwards webhook requests from the port of ``vgd serve`` to the deployments' HTTP gateway.
+
+`Front` is the side in ``vgd serve``, and `FrontLink` is the gateway's side.
 
 Deployments belong to another process, whose gateway cannot listen on the same port. So the gateway
 connects to a control port of the front, and each side reports its routes. The front forwards the

@@ -1,4 +1,7 @@
-"""Settings of users and roles, password checks, and the permissions of job owners."""
+"""Settings of users and their roles.
+
+The submodules check passwords (`passwords`) and the permissions of job owners (`job_owners`).
+"""
 
 from typing import Annotated
 

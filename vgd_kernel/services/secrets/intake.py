@@ -1,4 +1,6 @@
-"""Replaces a flow's literal secrets with marks and references, and assigns their keys. No I/O.
+"""Replaces the literal secrets in a flow with references to the secret store; no I/O.
+
+It also assigns their keys in the store, and reads and removes the markers left in their place.
 
 Credentials and ``cred`` variables leave a *mark*, which forms understand: ``vgd.secrets`` has their
 names, and ``vgd.secretsOf`` their *place* (key) in the store. A secret inside another field leaves

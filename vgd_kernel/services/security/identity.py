@@ -1,4 +1,6 @@
-"""A process's TLS identity: a folder with its private key, certificate and revocation list.
+"""A process's TLS identity (key, certificate, revocation list) and the SSL contexts that use it.
+
+The identity is stored in a folder.
 
 The certificate and revocation list can be replaced at run time, and existing contexts pick up the
 new ones. The private key, and so the CURVE key, stays the same.

@@ -1,5 +1,7 @@
 """Reattaches a state folder to a moved project folder, at server start or on request.
 
+It also corrects the paths stored with job runs when a folder moves.
+
 The state folder is renamed after the new path, so only one of several servers gets it. A crash
 loses nothing, because stored paths are corrected first and the correction is idempotent.
 """

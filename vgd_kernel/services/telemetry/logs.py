@@ -1,4 +1,7 @@
-"""JSON Lines logging to standard output, for log collectors."""
+"""JSON Lines logging to standard output, for log collectors.
+
+It also adds the log lines of deployments to this process's log, if that is enabled.
+"""
 
 import json
 import logging

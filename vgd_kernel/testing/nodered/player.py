@@ -1,4 +1,7 @@
-"""Plays a conformance case on the engine and records what happens."""
+"""Runs a Node-RED conformance case on the engine, and records its messages, logs and statuses.
+
+It also converts values to and from the JSON format of case files.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Static analysis of JavaScript: the context, environment and message properties it uses."""
+"""Static analysis of JavaScript: the context, environment and message properties it uses.
+
+It also finds undeclared variables and calls of ``node.done()``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Validates a function node's JavaScript or TypeScript, and builds the script that defines it."""
+"""Validates a function node's JavaScript or TypeScript, and builds the script that defines it.
+
+It also strips TypeScript's types, and decides whether the node's modules need Node.js.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Loads the JavaScript prelude and answers the synchronous calls that scripts make to Python."""
+"""Loads the scripts that set up a JavaScript engine, and answers their calls to Python.
+
+The calls are synchronous; those implemented here include text decoding and JSONata syntax checks.
+"""
 
 from __future__ import annotations
 

@@ -1,5 +1,8 @@
 """Python versions of JavaScript's operators and built-ins, for values where they match V8.
 
+Code translated from JavaScript calls them; it also uses the helpers here that undo its changes
+before a fallback to V8.
+
 Integers are exact below 2^53, and integral results are ints, as they are from the isolate. Negative
 zero is left to V8.
 """
