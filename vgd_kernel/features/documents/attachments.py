@@ -1,4 +1,4 @@
-"""Implements `AttachmentReader`: reads a chat upload as *load* and *chunk* would."""
+"""Reads a file that was uploaded to a chat, and splits it as the *load* and *chunk* nodes would."""
 
 from collections.abc import Callable
 

@@ -1,4 +1,4 @@
-"""The outbox's durable queue, stored in a `DurableLog`.
+"""The outbox's durable queue (a `DurableLog`), and reports of messages that wait in outboxes.
 
 The queue ``NAME`` is the folder ``NAME.log``. Release 0.2.0 used an SQLite file ``NAME``, whose
 items are migrated when the queue is opened. The queue never reads the clock, so a clock jump

@@ -1,4 +1,7 @@
-"""Builds the Python environment of a bundle on this machine, and opens it for a run."""
+"""Builds a flow's Python environment on this machine, and opens it for a run.
+
+The input is a *bundle*: locked packages and file hashes. A worker builds one bundle at a time.
+"""
 
 import asyncio
 import hashlib

@@ -1,4 +1,6 @@
-"""Builds the concrete step for each remedy, and picks the one that a user requests. No I/O.
+"""Plans each self-healing remedy (restart, move, scale, roll back) as a `Step`. No I/O.
+
+`choose` picks the step that a user requests.
 
 A builder returns None where its remedy does not apply. A step is *safe* if it overrides no choice
 of the flow's author. `losses` adds the data that it destroys.

@@ -1,4 +1,4 @@
-"""The history of jobs: finds and opens the stored flows of a run, and retries failed runs."""
+"""Finds and opens the recorded history of a job's run, and retries a run from its failed nodes."""
 
 import asyncio
 import contextlib

@@ -1,4 +1,4 @@
-"""REST routes for the stored flows of a job's run and the stored messages of a deployment."""
+"""REST routes that read the history of job runs and deployment messages, and retry a failed run."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Views of a stored run or message: its flow, a node's data, a comparison, and debug pins."""
+"""Builds the responses that show a recorded run or message: its flow, node data and comparisons.
+
+It also turns recorded messages into pinned data, so that a run can be debugged on the canvas.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Jupyter server hook that lists flows, jobs and stored secrets, to hide secrets from viewers."""
+"""Jupyter server hook that collects the secrets to hide from users who may only view.
+
+It supplies the secret store's values, and the flows and code of deployments, jobs and runs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Replaces workers and rotates tokens when a hub restarts."""
+"""Steps of a hub restart: replaces workers, rotates tokens, and waits until workers can join."""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Launches one attempt of a job's run, with its timeout, approved revision and folder."""
+"""Launches one attempt of a job's run, with its timeout, approved revision and folder.
+
+It also tracks the progress of runs, reads their logs, and deletes the folders of expired runs.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Renders an HTML page for a run that has no report node: its notebook's outputs, or results."""
+"""Renders an HTML page for a run that has no report node: its notebook's outputs, or results.
+
+It also applies the cell tags that exclude a cell, its input or its output from a report.
+"""
 
 import html
 import json

@@ -1,4 +1,7 @@
-"""Computes due times from cron expressions with time zones, intervals and single dates. No I/O."""
+"""Computes due times from cron expressions with time zones, intervals and single dates. No I/O.
+
+It also parses and formats times in a job's time zone.
+"""
 
 import math
 from datetime import datetime, tzinfo

@@ -1,4 +1,7 @@
-"""The REST route for editor queries that need no run: images, scripts, choices and secrets."""
+"""The REST route for editor requests that need no running flow.
+
+It serves the editor's images, scripts and form choices, and manages the secrets of nodes.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Describes secret changes for the audit log, labeled with the names of their deployed nodes."""
+"""Describes changes of secrets for the audit log, without their values; defines no routes.
+
+Each change is labeled with the name of the deployed node that the secret belongs to.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""REST routes that list and drain workers, and sign or revoke their certificates in bulk."""
+"""REST routes that list and drain workers, and list, sign or revoke their certificates in bulk."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Backlogs: message logs whose wire no longer runs in this process.
+"""Recovers *backlogs*: on-disk logs of undelivered messages whose wire no longer runs here.
 
 The workers of one cluster on one machine store their logs in one folder. A replica that restarts on
 any of them continues its logs (`Backlogs.claim`), which preserves order. A log that no replica

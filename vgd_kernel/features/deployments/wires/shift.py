@@ -1,8 +1,9 @@
-"""Splits a source's messages between the local flow and a canary, by key slots.
+"""Splits a source's messages between the local flow and a canary release, by message key.
 
-Each slot belongs to one side. When slots change sides, their messages are held until the previous
-side has handled everything that it got. So no key is processed by both sides at the same time, and
-each stays in order. Other slots are not affected. See `vgd_kernel.features.deployments.canary`.
+Keys are grouped into *slots*, and each slot belongs to one side. When slots change sides, their
+messages are held until the previous side has handled everything that it got. So no key is processed
+by both sides at the same time, and each stays in order. Other slots are not affected. See
+`vgd_kernel.features.deployments.canary`.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Applies the server's wiring (`control.wiring`) to one replica's wires on a worker."""
+"""Keeps a replica's connections to other workers as the server specifies (`control.wiring`)."""
 
 from __future__ import annotations
 

@@ -1,7 +1,8 @@
-"""Reconnects a worker that no server reaches, through the servers' enrollment endpoints.
+"""Renews a worker's certificate and finds its scheduler when no server can reach the worker.
 
-An endpoint requires no valid certificate, so this works after the worker's has expired. The
-response has a new certificate if one is due, the revocation list, and the scheduler to join.
+The worker contacts the servers' enrollment endpoints. These require no valid certificate, so this
+works after the worker's has expired. The response has a new certificate if one is due, the
+revocation list, and the scheduler to join.
 """
 
 from __future__ import annotations

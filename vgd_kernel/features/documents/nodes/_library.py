@@ -1,4 +1,7 @@
-"""Gives a node access to vector stores and embedding models, on a dedicated thread."""
+"""Gives a node access to vector stores and embedding models, on a dedicated thread.
+
+It also checks that the sandbox allows a model, and lists the contents of a store for node forms.
+"""
 
 import asyncio
 import hashlib

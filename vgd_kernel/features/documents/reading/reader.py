@@ -1,4 +1,7 @@
-"""Implements `DocumentReader`: lists folders, detects file formats and calls their readers."""
+"""Reads files and URLs into documents: detects the format, and calls the reader for it.
+
+It implements `DocumentReader`, so it also lists folders and decodes text files.
+"""
 
 from __future__ import annotations
 

@@ -1,6 +1,7 @@
-"""Implements `Vectors`: nodes that use the same file share one store and its index.
+"""The `Vectors` service, which opens vector stores and loads embedding and reranking models.
 
-Importing this module is cheap; the libraries load on the thread that first needs them.
+Nodes that use the same file share one store and its index. Importing this module is cheap; the
+libraries load on the thread that first needs them.
 """
 
 from __future__ import annotations

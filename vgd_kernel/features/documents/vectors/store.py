@@ -1,4 +1,6 @@
-"""The vector store: collections of chunks in one SQLite file.
+"""The vector store: writes and searches collections of chunks in one SQLite file.
+
+The file also holds the scores of the *evaluate* node.
 
 A source is written as a whole, in one transaction: chunks that it still has stay as they are, the
 others go, and new ones are added. So indexing twice changes nothing, and a crash leaves each source

@@ -1,4 +1,7 @@
-"""Stamps, exports and merges the row versions of a table file within one transaction."""
+"""Replicates a table file's rows: versions local writes, exports them, and merges remote ones.
+
+All of this happens within one transaction.
+"""
 
 # ruff: noqa: S608 - names in statements are those of a checked schema; values are parameters
 

@@ -1,4 +1,7 @@
-"""A JupyterHub API client for space owners: reads roles, and issues dask-gateway tokens."""
+"""A JupyterHub API client that looks up the owners of spaces, and issues dask-gateway tokens.
+
+It reads each owner's permissions, and detects users and groups that were removed.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,7 @@
-"""Starts space processes on demand, and stops them when they are idle."""
+"""Starts each space's server process on demand, and stops it when it is idle.
+
+It also passes the administrator's rules for community nodes to each process.
+"""
 
 import asyncio
 import logging

@@ -1,4 +1,7 @@
-"""The options of ``vgd job add``, and their conversion to job fields."""
+"""The options of ``vgd job add``, and their conversion to job fields.
+
+It also parses ``NAME=VALUE`` parameters and sends them to the server.
+"""
 
 from __future__ import annotations
 

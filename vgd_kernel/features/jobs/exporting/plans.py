@@ -1,4 +1,7 @@
-"""The schedule and job settings of an exported workflow, and notes on unsupported ones."""
+"""Converts a job's schedule and settings for export to Airflow or Argo.
+
+It rewrites cron expressions in a portable form, and lists the settings that are not exported.
+"""
 
 import json
 from collections.abc import Collection, Iterable, Iterator, Mapping

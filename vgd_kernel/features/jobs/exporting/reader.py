@@ -1,6 +1,7 @@
-"""Reads a `Workflow` from a flow, filling each parameter as the notebook node would.
+"""Extracts a `Workflow` from a flow for export: its notebooks, their order and their parameters.
 
-Values come from the node's form, else by name from the payload, else from earlier results.
+Each parameter is filled as the notebook node would fill it: from the node's form, else by name from
+the payload, else from earlier results.
 """
 
 import json

@@ -1,4 +1,7 @@
-"""`BaseJob` and `Backfill`: the notebook API to run, inspect, pause and remove a job."""
+"""The core methods of `Job` in a notebook: run, backfill, inspect, approve, pause and remove.
+
+`Backfill` is the object that tracks or cancels the runs for a past time range.
+"""
 
 from __future__ import annotations
 

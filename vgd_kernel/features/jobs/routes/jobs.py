@@ -133,7 +133,7 @@ class SandboxHandler(VGDHandler):
 
 
 class ApprovalBody(Body):
-    """An approval; ``digest`` is that of the review which it follows."""
+    """An approval; ``digest`` identifies the version of the code that the user reviewed."""
 
     digest: str = ""
 

@@ -1,4 +1,7 @@
-"""The flow graph as run history sees it: wires, side effects and inputs of each node."""
+"""Analyzes a flow's graph for run history and retries: each node's wires, inputs and effects.
+
+It determines, for example, whether a node is safe to run again and which files it uses.
+"""
 
 import glob
 import json

@@ -1,4 +1,6 @@
-"""Turns the record of a run into an index and stored values.
+"""Converts what was recorded of a run to its stored form: a JSON index and encoded messages.
+
+For a node that failed on a table, it also finds the rows that the error message quotes.
 
 The index has ``format``, ``state``, ``started``, ``finished`` and ``nodes``. Each node has its
 ``state``, ``status``, counts, ``duration_s``, ``warnings``, ``errors``, a ``result`` for

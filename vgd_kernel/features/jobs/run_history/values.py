@@ -1,4 +1,4 @@
-"""Serializes and deserializes the messages of a run history."""
+"""Serializes, deserializes and hashes the messages of a run history, without their secrets."""
 
 import gzip
 import hashlib

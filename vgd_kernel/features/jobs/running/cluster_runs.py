@@ -1,4 +1,7 @@
-"""Runs jobs on Dask workers that are chosen by labels and resources."""
+"""Runs jobs on Dask workers that are chosen by labels and resources.
+
+It also refuses runs that a worker of release 0.2.0 would execute incorrectly.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Creates and reads the folder of a run: its executed copy, log, record, results and files."""
+"""The folder of a job's run, and the environment variables that the run's process receives.
+
+The folder holds the executed copy, log, record, results and files; `begin_appends` merges the logs
+of file appends from earlier attempts into it, so that a retry can detect duplicate rows.
+"""
 
 import itertools
 import secrets
@@ -50,7 +54,10 @@ FILLS_VARIABLE = "VGD_FILLS"
 """Environment variable of a run for a past due time: the ids of the failed runs for that time."""
 
 NEW_RUN_VARIABLE = "VGD_NEW_RUN"
-"""Environment variable of such a run if it may append other rows than those runs did."""
+"""Environment variable set with `FILLS_VARIABLE`, except in a backfill.
+
+It means that the run may append different rows than the failed runs did.
+"""
 
 NOTEBOOK_VARIABLE = "VGD_NOTEBOOK"
 """Environment variable with the absolute path of the notebook that a kernel runs."""

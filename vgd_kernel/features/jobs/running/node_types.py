@@ -1,4 +1,7 @@
-"""Qualifies node types that override built-in ones, so that a worker cannot run the wrong one."""
+"""Prepares a flow for a worker by adding the package to node types that override built-in ones.
+
+A worker that lacks the package then reports an error instead of running the built-in type.
+"""
 
 from collections.abc import Callable
 from pathlib import Path

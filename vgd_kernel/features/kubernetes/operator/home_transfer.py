@@ -1,5 +1,7 @@
 """A script that copies a pod's data directory: ``python -c SOURCE STEP ARGUMENT``.
 
+Its steps check the free space, pause the worker, and pack and unpack the files.
+
 The operator runs this file in pods whose image may be of an earlier release, so it imports nothing
 of the package.
 """

@@ -1,4 +1,7 @@
-"""Resolves the flow file and the secret values that a resource refers to."""
+"""Reads the flow file and the secret values that a ``VisualGridDevflow`` refers to.
+
+`Objects` caches the Kubernetes objects of one flow, and applies, patches and deletes them.
+"""
 
 import base64
 import math

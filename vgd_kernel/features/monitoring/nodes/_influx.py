@@ -1,4 +1,4 @@
-"""Shared code of *influxdb in* and *influxdb out*: the connection, and payloads as points."""
+"""Shared code of the InfluxDB nodes: sends requests, and converts payloads to data points."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""The subset of PromQL for alerting rules; anything else is refused by name."""
+"""Parses and evaluates the PromQL subset for alerting rules; errors name what is unsupported."""

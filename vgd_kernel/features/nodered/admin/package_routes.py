@@ -1,4 +1,7 @@
-"""Serves packages' ``resources``, and authenticates their ``RED.httpAdmin`` routes."""
+"""Serves the static files of Node-RED packages, and authenticates their own admin routes.
+
+The files are a package's ``resources``; the routes are those that it adds to ``RED.httpAdmin``.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""`ServedRuntime`, which ``vgd serve`` opens: a runtime together with its admin API."""
+"""Opens and closes a Node-RED runtime with its admin API and HTTP server, for ``vgd serve``."""
 
 from __future__ import annotations
 

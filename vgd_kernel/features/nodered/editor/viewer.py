@@ -1,4 +1,7 @@
-"""Answers the editor's requests about a running flow; with ``--processes``, one per process."""
+"""Answers the editor's requests about a running flow: live updates, data and test messages.
+
+With ``--processes``, each process has its own `Viewer`.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The child process's side: runs the tabs that the main process assigns to it."""
+"""Runs a child process's share of the tabs, and forwards their events and log to the main one."""
 
 from __future__ import annotations
 
