@@ -563,6 +563,41 @@ async def test_a_module_that_was_saved_before_its_import_stays(
         del sys.modules["own_code"]
 
 
+async def test_an_edited_module_of_another_folder_warns_until_it_is_reloaded(
+    launch, root, monkeypatch
+):
+    monkeypatch.setattr(sys, "dont_write_bytecode", False)
+    monkeypatch.setattr(sys, "path", [*sys.path, "a/../b[1]"])
+    file = root / "b[1]" / "common.py"
+    file.write_text("V = 1")
+
+    async def ask():
+        flow = await launch("a", python("common.V", "import common"), shares_modules=True)
+        return await flow.ask(), ["common.py has changed" in line for line in flow.logs]
+
+    import common
+
+    try:
+        assert await ask() == (1, [])
+        await asyncio.sleep(0.02)  # file times are coarse
+        file.write_text("V = 22")
+        assert await ask() == (1, [True])
+        importlib.reload(common)
+        assert await ask() == (22, [])
+    finally:
+        del sys.modules["common"]
+
+
+async def test_an_import_still_blames_its_caller_for_a_warning(launch, root, monkeypatch):
+    monkeypatch.syspath_prepend(root)
+    (root / "dated.py").write_text("import warnings\nwarnings.warn('old', stacklevel=2)")
+    await (await launch("a", python("1", "import own_code"))).ask()
+    with pytest.warns(UserWarning, match="old") as caught:
+        import dated
+    del sys.modules[dated.__name__]
+    assert caught[0].filename == __file__
+
+
 async def test_a_shared_module_from_another_folder_gets_a_warning(launch, root, monkeypatch):
     monkeypatch.setattr(sys, "path", [str(root / "a"), str(root), *sys.path])
     flow = await launch("", python("own_code.PLACE", "import own_code"), shares_modules=True)
@@ -669,8 +704,10 @@ async def test_an_edit_reloads_only_the_module_and_its_importers(
         if has_run:
             assert await (await launch("", node, shares_modules=True)).ask() == prices.RATE
         (root / "rates.py").write_text("RATE = 2")
+        monkeypatch.setattr(sys.modules["__main__"], "prices", prices, raising=False)
         os.utime(root / "rates.py", (time.time() + 1,) * 2)
-        assert await (await launch("", node, shares_modules=True)).ask() == 2
+        flow = await launch("", node, shares_modules=True)
+        assert (await flow.ask(), flow.logs[0].endswith("run: import prices")) == (2, True)
         assert sys.modules["own_code"] is own_code
     finally:
         for name in ("own_code", "rates", "prices"):

@@ -38,6 +38,7 @@ from vgd_kernel.engine.folder_modules import (
     FolderModules,
     RunFinder,
     import_module,
+    is_installation,
     path_for_child,
     reload,
     separate_joblib,
@@ -440,6 +441,11 @@ class RunFolder:
         self.python_names()
         if self._is_shared:
             shared_modules(self.path).refresh(self.warn)
+        own = {self.path} if self._is_shared else {self.path, *self.former}
+        for entry in sys.path if self._prints_warnings else ():
+            place = Path(self._outside, entry)  # not resolved, like the paths of its modules
+            if place.resolve() not in own and not is_installation(str(place)):
+                shared_modules(place).warn_of_edits(self.warn)
         if loop.get_task_factory() is None:
             loop.set_task_factory(_create_task)
             loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))

@@ -156,16 +156,16 @@ class SearchPath:
         """Return whether a folder has the user's own code; packages load once for each process."""
         roots = (self.folders[0].parent, *self.folders[1:])
         is_near = path in self.folders[0].parents or any(map(path.is_relative_to, roots))
-        return is_near and not path.is_file() and not _is_installation(str(path))
+        return is_near and not path.is_file() and not is_installation(str(path))
 
     def for_child(self) -> list[str]:
         """Return the `sys.path` with which another process finds the run's modules."""
-        installed = list(filter(_is_installation, sys.path))
+        installed = list(filter(is_installation, sys.path))
         own = (self.folders[0], *self.last, *self.folders[1:])
         return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *self.of_process()))))
 
 
-def _is_installation(entry: str) -> bool:
+def is_installation(entry: str) -> bool:
     """Return whether an entry of `sys.path` is Python's library, or has installed packages."""
     path = Path(entry)
     is_pythons = any(path.is_relative_to(Path(p, "lib")) for p in (sys.prefix, sys.base_prefix))
@@ -268,7 +268,7 @@ class FolderModules:
             e for e in self.search_path.of_process() if e and not {Path(e), Path(e).resolve()} & own
         ]
         if home in added:
-            others = list(filter(_is_installation, others))
+            others = list(filter(is_installation, others))
         elif home == self._folders[0] and spec.loader is not None:
             others = [e for e in others if not self.search_path.is_in_project(Path(e))]
         finders = (each for each in sys.meta_path if each not in (RunFinder, machinery.PathFinder))

@@ -74,9 +74,23 @@ class SharedModules:
         if "joblib" in sys.modules:
             self._refresh_workers(files.values())
         replaced_modules.update(stale)
+        users = {id(value) for value in vars(sys.modules["__main__"]).copy().values()}
         for name in stale:
-            sys.modules.pop(name, None)
+            if id(sys.modules.pop(name, self)) in users:
+                warn(
+                    f"An edit has made your {name} outdated. To get the new code, run: import {name}"
+                )
         self._seen, self._count = {}, 0
+        self.note_imports()
+
+    def warn_of_edits(self, warn: Callable[[str], None]) -> None:
+        """Name the edited modules of a folder that is not the flow's; they stay as they are."""
+        for name, file in imported_from(self._folder).items():
+            if self._is_edited(name, file, warn):
+                warn(
+                    f"{file} has changed since it was imported, so the flow gets the old code. "
+                    f"Run: import importlib, {name}; importlib.reload({name})"
+                )
         self.note_imports()
 
     def _refresh_workers(self, imported: Iterable[Path]) -> None:

@@ -35,6 +35,9 @@ _ARROW_RESOLVERS = (
     ("pyarrow.dataset", "_ensure_multiple_sources"),
 )
 _POLARS_RESOLVER = "normalize_filepath"
+_IMPORT_FRAMES = "<vgd_kernel wrapper of importlib._bootstrap>"
+"""`warnings` skips frames with such a file name, and so still blames the code that imports."""
+
 _SLEEP_SLICE_S = 0.1
 _IRI_GRAMMAR = "rfc3987_syntax"
 _VFS_NAME = "vgd-shared-locks"
@@ -107,7 +110,7 @@ def _replaced_function(owner: object, name: str, replacement: object) -> Iterato
     original, earlier = getattr(owner, name), set(sys.modules)
     with _replaced(owner, name, replacement):
         yield
-    for module in map(sys.modules.get, sys.modules.copy().keys() - earlier):
+    for module in map(sys.modules.get, sys.modules.copy().keys() - (earlier - {"__main__"})):
         names = vars(module) if type(module) is ModuleType else {}
         names.update({key: original for key, value in names.copy().items() if value is replacement})
 
@@ -288,13 +291,15 @@ def import_finder(finder: Any) -> Iterator[None]:
 
 
 def _wrapped(owner: object, name: str, call: Callable[..., Any]) -> AbstractContextManager[None]:
-    """Replace a function by one that gets the original as its first argument."""
+    """Replace an import function by one that gets the original as its first argument."""
     original = getattr(owner, name)
 
     @wraps(original)  # unlike a partial, it is pickled by its name
     def wrapper(*arguments: Any, **named: Any) -> Any:
         return call(original, *arguments, **named)
 
+    for function in (wrapper, call):
+        function.__code__ = function.__code__.replace(co_filename=_IMPORT_FRAMES)
     return _replaced_function(owner, name, wrapper)
 
 

@@ -55,7 +55,7 @@ class Python(Node):
     value below the node, as in a notebook.
 
     **Files and imports**: relative paths are resolved against the flow's folder (`node.folder`),
-    and `import helpers` finds `helpers.py` there. A new run or deployment loads a changed module.
+    and `import helpers` finds `helpers.py` there. A new run or deployment loads it if it changed.
 
     **A notebook's function** brings along copies of the variables that it uses, as they were when
     the node was added. Its imports follow the rule above.
