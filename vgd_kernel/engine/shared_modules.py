@@ -77,9 +77,7 @@ class SharedModules:
         users = {id(value) for value in vars(sys.modules["__main__"]).copy().values()}
         for name in stale:
             if id(sys.modules.pop(name, self)) in users:
-                warn(
-                    f"An edit has made your {name} outdated. To get the new code, run: import {name}"
-                )
+                warn(f"Your {name} is outdated by an edit. To get the new code, run: import {name}")
         self._seen, self._count = {}, 0
         self.note_imports()
 

@@ -1,4 +1,7 @@
-"""Loads and calls offloaded functions, and detaches HTTP requests from their messages."""
+"""Calls a node's function in another process or on Dask, and prepares its messages for the trip.
+
+An open HTTP request cannot be pickled, so it stays here and is put back into the result.
+"""
 
 import pickle
 from collections.abc import Callable
