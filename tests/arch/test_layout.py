@@ -37,6 +37,12 @@ def test_the_top_level_is_what_the_design_says() -> None:
     assert files <= FILES
 
 
+def test_nothing_draws_from_the_users_random_generator() -> None:
+    draw = re.compile(r"(?<![\w.`])random\.(random|uniform|choices?|sample|shuffle|\w*rand\w+)\(")
+    files = [*(ROOT / "vgd_kernel").rglob("*.py"), *(ROOT / "server_ext").rglob("*.py")]
+    assert [str(file) for file in files if draw.search(file.read_text("utf-8"))] == []
+
+
 def test_no_module_is_called_utils_or_helpers() -> None:
     stems = {Path(name).stem for name in tracked()}
     assert stems & {"utils", "util", "helpers", "helper", "misc", "common_utils"} == set()

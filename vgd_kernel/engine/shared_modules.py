@@ -7,12 +7,14 @@ import importlib
 import os
 import re
 import sys
+import threading
 import time
+import traceback
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
-from types import ModuleType
+from types import FunctionType, ModuleType
 
 from vgd_kernel.system import patches
 
@@ -74,10 +76,10 @@ class SharedModules:
         if "joblib" in sys.modules:
             self._refresh_workers(files.values())
         replaced_modules.update(stale)
-        users = {id(value) for value in vars(sys.modules["__main__"]).copy().values()}
         for name in stale:
-            if id(sys.modules.pop(name, self)) in users:
-                warn(f"Your {name} is outdated by an edit. To get the new code, run: import {name}")
+            sys.modules.pop(name, None)
+        for name in sorted(_held_by_user().intersection(stale)) if stale else ():
+            warn(f"An edit has outdated your own {name}. To get the new code, rerun its imports.")
         self._seen, self._count = {}, 0
         self.note_imports()
 
@@ -122,6 +124,16 @@ shared_modules = cache(SharedModules)
 
 replaced_modules: set[str] = set()
 """The shared modules that were loaded again; a notebook may still have their old functions."""
+
+
+def _held_by_user() -> set[str]:
+    """Return the modules that the main thread's variables hold, or hold functions or classes of."""
+    frame = sys._current_frames().get(threading.main_thread().ident or 0)
+    frames = (each for each, _ in traceback.walk_stack(frame)) if frame else ()
+    scopes = [each.f_locals for each in frames if each.f_globals.get("__name__") == "__main__"]
+    values = [x for scope in (vars(sys.modules["__main__"]), *scopes) for x in (*scope.values(),)]
+    modules = {value.__name__ for value in values if type(value) is ModuleType}
+    return modules | {x.__module__ for x in values if type(x) in (FunctionType, type)}
 
 
 def _started_s() -> float:

@@ -15,11 +15,11 @@ import base64
 import contextlib
 import hashlib
 import logging
-import random
 import ssl
 import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from pathlib import Path
+from random import SystemRandom
 from typing import Any
 
 from cryptography import x509
@@ -243,7 +243,7 @@ async def _keep_trying(
         if (left_s := deadline_s - time.monotonic()) <= 0:
             raise PeerError(problem)
         logger.warning("%s Retrying for another %.0f s.", problem, left_s)
-        pause_s = backoff_s(failures, 0.5, 15.0) * random.uniform(0.5, 1)  # noqa: S311
+        pause_s = backoff_s(failures, 0.5, 15.0) * SystemRandom().uniform(0.5, 1)
         await asyncio.sleep(min(pause_s, left_s))
         failures += 1
 

@@ -12,9 +12,9 @@ from __future__ import annotations
 import base64
 import json
 import math
-import random
 import re
 from collections.abc import Callable, Iterable, Iterator
+from random import SystemRandom
 from typing import Any, Literal, NamedTuple
 from urllib.parse import quote
 
@@ -263,7 +263,7 @@ def register_functions(expression: Any) -> None:
     for name, function in FUNCTIONS.items():
         expression.register(f"_{name}", _with_optional_argument(function))
     expression.register("clone", lambda value, *_: _clone(value))  # for use as a value
-    expression.register_override("random", lambda *_: random.random())  # noqa: S311 - as there
+    expression.register_override("random", lambda *_: SystemRandom().random())
 
 
 # The library's ``$number`` accepts strings that jsonata.js rejects: ``" 5"``, ``.5``, ``5.``,

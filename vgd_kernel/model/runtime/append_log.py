@@ -136,7 +136,7 @@ def warn_of_repeat(ctx: Context, effect: str) -> None:
 
 
 def store(file: Path, writes: Iterable[Write | None]) -> None:
-    """Add writes to a file. None begins an attempt, also after a line that was cut off."""
+    """Append writes to a file; a None item marks a new attempt, even after a truncated line."""
     with file.open("a", encoding="utf-8", newline="\n") as stream:
         stream.writelines(json.dumps(asdict(each)) + "\n" if each else "\n\n" for each in writes)
 

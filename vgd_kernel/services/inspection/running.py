@@ -34,7 +34,7 @@ MAX_KEYS = 500
 
 
 def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the questions about the metrics of nodes and the messages that they saw."""
+    """Return handlers of requests for the metrics of nodes and the messages that they saw."""
 
     def metrics(nodes: Sequence[str] | None = None) -> dict[str, Any]:
         """Return the metrics of nodes by id: of those that are asked for, or of all."""
@@ -50,7 +50,7 @@ def run_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
 
 def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the questions that reach nodes (``ctx.offer``), and the one that cancels a message."""
+    """Return handlers of requests to nodes (``ctx.offer``), and for canceling a message."""
 
     def offered(node: str, name: str) -> Offer:
         if reasons := run().reasons(node):
@@ -89,7 +89,7 @@ def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
 
 def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the questions about traces. Each answer is a list, to which every replica adds."""
+    """Return handlers of requests for traces. Every replica adds to the list of an answer."""
 
     def follow() -> list[Any]:
         """Trace the messages that begin in the next `FOLLOW_S`."""
@@ -117,7 +117,7 @@ _POLL_S = 0.1
 
 
 def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return the question ``run.http``, which reports where a run serves its dashboards."""
+    """Return the handler of ``run.http``, which reports where a run serves its dashboards."""
 
     async def http(node: str = "") -> dict[str, Any]:
         """Return ``machine``, ``host``, ``port`` and ``root``; a node chooses its partition."""
@@ -153,7 +153,7 @@ def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) ->
 
 
 def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str, Ask]:
-    """Return the questions about contexts; ``run`` raises `FlowError` if nothing is running."""
+    """Return handlers of requests for contexts; ``run`` raises `FlowError` without a run."""
 
     def listed() -> dict[str, Any]:
         """Return the stores and, of each, the scopes with values: id and number of keys.

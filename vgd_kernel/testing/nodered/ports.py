@@ -17,7 +17,7 @@ PORTS = range(10_000, 28_000)
 """Below the gateway ports and the ephemeral range."""
 
 _ATTEMPTS = 1000
-_firsts = itertools.cycle(random.sample(PORTS, len(PORTS)))
+_firsts = itertools.cycle(random.SystemRandom().sample(PORTS, len(PORTS)))
 _handed_out: deque[int] = deque(maxlen=len(PORTS) // 4)
 """A process's own locks do not stop it from claiming a port again."""
 

@@ -6,13 +6,13 @@ import asyncio
 import base64
 import json
 import logging
-import random
 import re
 import secrets
 import time
 from collections.abc import Callable, Mapping, Sequence
 from importlib.metadata import EntryPoint, entry_points
 from pathlib import Path
+from random import SystemRandom
 from typing import Any, Self
 from urllib.parse import quote_plus, urlencode
 
@@ -239,7 +239,7 @@ class RouterLink:
                 return Reply(result.payload, properties, parts=result.parts)
             attempt |= {"code": result.code, "error": f"{result!s:.500}"}
             is_repeatable = self._connection is not None and self._connection.is_repeatable(call)
-            chance = random.random()  # noqa: S311 - jitter is no secret
+            chance = SystemRandom().random()
             pause_s = retries.after(result, is_repeatable=is_repeatable, chance=chance)
             if pause_s is None or self._breaker.until_s is not None:
                 raise _final(result, summary())

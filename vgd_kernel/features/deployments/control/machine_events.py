@@ -1,4 +1,4 @@
-"""The placement machine's inputs (events) and outputs (effects).
+"""Inputs (events) and outputs (effects) of the state machine that places replicas on workers.
 
 ``name`` is a deployment's name in `Load`, `SetDesiredState`, `Forget` and `Show`, and otherwise
 a replica's ID (see `vgd_kernel.features.deployments.replicas`).

@@ -9,10 +9,10 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import random
 import time
 from collections.abc import Awaitable, Callable, Iterable
 from functools import partial
+from random import SystemRandom
 from typing import TYPE_CHECKING, Any
 
 from cryptography.hazmat.primitives.hashes import SHA256
@@ -161,7 +161,9 @@ class Discovery:
         unheard = [m for m in members if not (r := roster.rumors.get(m.id)) or not r.seems_alive]
         unheard = list(filter(self._shares_gossip, unheard))
         if unheard:  # one is enough, since it reports all members that it knows
-            self._begin(("join", ""), RETRY_S[0], partial(self._join, random.choice(unheard)))  # noqa: S311 - no secret
+            self._begin(
+                ("join", ""), RETRY_S[0], partial(self._join, SystemRandom().choice(unheard))
+            )
         if now_s >= self._round_s:
             self._round_s = now_s + ROUND_S
             self._probe_round(members, now_s)
@@ -171,7 +173,9 @@ class Discovery:
         mesh = self._mesh
         unwatched = [member.id for member in members if not self._shares_gossip(member)]
         if members and not mesh.greeting.gossip_port:
-            self._begin(("list", ""), 0.0, partial(self._fetch_members, random.choice(members)))  # noqa: S311 - no secret
+            self._begin(
+                ("list", ""), 0.0, partial(self._fetch_members, SystemRandom().choice(members))
+            )
         for member in mesh.roster.neighbors(now_s, [*self.partners(), *unwatched]):
             self._begin(("probe", member.id), 0.0, partial(self._probe, member))
         for member in members:

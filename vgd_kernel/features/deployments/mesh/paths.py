@@ -10,12 +10,12 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-import random
 import socket
 import time
 from collections import defaultdict
 from collections.abc import Awaitable, Callable, Collection
 from functools import partial
+from random import SystemRandom
 from typing import TYPE_CHECKING, Any, Literal, Protocol
 
 from vgd_kernel.features.deployments.mesh.connection import MeshStream, PeerClient, splice
@@ -182,7 +182,8 @@ class Paths:
         nearest, rest = others[:CANDIDATES], others[CANDIDATES:]
         servers = [member for member in rest if member.role == "server"]
         candidates = {
-            m.id: m for m in nearest + servers + random.sample(rest, min(len(rest), CANDIDATES))
+            m.id: m
+            for m in nearest + servers + SystemRandom().sample(rest, min(len(rest), CANDIDATES))
         }
         offers: dict[str, float] = {}
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import os
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from contextlib import suppress
@@ -255,8 +256,14 @@ class DeploymentView(RemoteRun):
 
     async def _follow(self, name: str) -> None:
         """Relay the frames of a deployment until it is removed."""
+        from websockets.asyncio.client import ClientConnection
         from websockets.asyncio.client import connect as open_socket
         from websockets.exceptions import WebSocketException
+
+        class Connection(ClientConnection):
+            async def ping(self, data: Any = None) -> Any:
+                # the default payload would advance the user's `random` generator
+                return await super().ping(data or os.urandom(4))
 
         while True:
             place = (await asyncio.to_thread(self._server)).place
@@ -266,6 +273,7 @@ class DeploymentView(RemoteRun):
                 async with open_socket(
                     f"{url}/stream?numbers=marked",
                     additional_headers=headers,
+                    create_connection=Connection,
                     max_size=None,
                     proxy=None,
                 ) as self._socket:

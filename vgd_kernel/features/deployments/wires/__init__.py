@@ -1,9 +1,9 @@
 """Messages between worker processes: encrypted, in order, at least once, acknowledged when handled.
 
-Each lane of a wire has a durable log on the sender's disk. A source is acknowledged when its
-message is in the log, and the message leaves the log when the receiver acknowledges it. A replica
-that restarts on the same machine continues its logs. The server routes any other log to the
-receiver, or to the dead-letter queue (`control.backlogs`).
+A wire has a *lane* to each receiving replica, with a durable log on the sender's disk. A source is
+acknowledged when its message is in the log, and the message leaves the log when the receiver
+acknowledges it. A replica that restarts on the same machine continues its logs. The server routes
+any other log to the receiver, or to the dead-letter queue (`control.backlogs`).
 
 - `exchange`: the one port of a process. `run_wires`: joins a run to it.
 - `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and

@@ -9,12 +9,12 @@ import asyncio
 import concurrent.futures
 import contextlib
 import logging
-import random
 import socket
 import threading
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterable
 from functools import partial
+from random import SystemRandom
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import Channel
@@ -145,7 +145,7 @@ class Uplink:
                 logger.exception("The connection to the server failed")
             self._main.call_soon_threadsafe(self._decided.set)
             pause_s = backoff_s(failures, 0.5, PACES[self.pace or STANDARD].retry_s)
-            await asyncio.sleep(pause_s * random.uniform(0.5, 1))  # noqa: S311 - spreads a fleet
+            await asyncio.sleep(pause_s * SystemRandom().uniform(0.5, 1))
             while not self.pace and (contact := self._endpoint.last_contact) is not None:
                 self.problem = ""
                 if (left_s := contact[1] + SETTLED_S - time.monotonic()) <= 0:

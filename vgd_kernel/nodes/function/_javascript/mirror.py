@@ -1,10 +1,10 @@
 """Keeps one scope of a context store consistent with its replicas in JavaScript engines.
 
-An engine keeps the values that it has received, and only changes cross (``prelude/4_*.js``):
+An engine keeps the values that it has received, and only changes are sent (``prelude/4_*.js``):
 
-- The run's isolate survives its time and memory limits, so it may be *ahead* with a large value:
-  it reports only that it used the value. Python then reads and writes single paths there, and
-  fetches the whole value when something needs it.
+- The run's isolate survives its time and memory limits, so it may hold the newest version of a
+  large value: it reports only that it used the value. Python then reads and writes single paths
+  there, and fetches the whole value when something needs it.
 - An engine that can be lost, such as Node.js, sends patches after each call, so the store always
   has its changes. The isolate does the same for values that it shares with such an engine.
 - What Python sets goes to the engines before their next call. What it may have changed in place

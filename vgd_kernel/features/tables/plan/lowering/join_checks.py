@@ -26,7 +26,7 @@ MATCHED = f"{HIDDEN}matched"
 
 
 class JoinChecks:
-    """Makes the checks of one join; they also hold if each partition gets the whole second table.
+    """Builds the checks of one join; they stay valid if each partition gets all the second table.
 
     Attributes:
         names: The key columns.
