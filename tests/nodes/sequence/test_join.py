@@ -1,11 +1,14 @@
 from __future__ import annotations
 
+import json
 from collections.abc import Callable
 from typing import Any
 
 import pytest
 
+from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.nodes.sequence.join import Group
 from vgd_kernel.testing import NodeOutcome
 
 Play = Callable[..., NodeOutcome]
@@ -108,3 +111,12 @@ def test_integer_keys_ascend_as_in_javascript(play: Play) -> None:
     msgs = [{"topic": topic, "payload": 0} for topic in ("b", "9", "7")]
     (out,) = play("join", {"mode": "custom", "build": "object", "count": "3"}, *msgs).outputs[0]
     assert list(out["payload"]) == ["7", "9", "b"]
+
+
+def test_a_stored_group_keeps_its_keys_without_a_value() -> None:
+    record = {"kind": "object", "msg": {}, "target": 3, "path": "payload", "chunk": 1, "size": 0}
+    group = Group.from_record(record | {"places": 0, "items": [], "values": {}})
+    group.set("a", UNDEFINED)
+    group.set("b", 1)
+    restored = Group.from_record(json.loads(json.dumps(group.to_record())))
+    assert list(restored.values.items()) == [("a", UNDEFINED), ("b", 1)]

@@ -5,6 +5,7 @@ That covers the URL, headers, cookies and body, and the choice of a proxy.
 
 from __future__ import annotations
 
+import math
 import re
 import secrets
 from collections.abc import Iterable, Mapping
@@ -75,6 +76,8 @@ def query_string(values: Any) -> str:
 
     >>> query_string({"a": "x y", "b": [1, True], "c": {}})
     'a=x%20y&b=1&b=true&c='
+    >>> query_string({"a": math.nan, "b": [math.inf, -0.0, 1e21], "c": []})
+    'a=&b=&b=0&b=1e%2B21'
     """
     if not isinstance(values, (Mapping, list, bytes, bytearray)):
         return ""
@@ -99,6 +102,8 @@ def _component(text: str) -> str:
 
 
 def _plain(value: Any) -> str:
+    if isinstance(value, float) and not math.isfinite(value):
+        return ""
     return to_text(value) if isinstance(value, (str, bool)) or is_number(value) else ""
 
 

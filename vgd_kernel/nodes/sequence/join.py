@@ -492,6 +492,8 @@ class Group:
             "places": len(self.items),
             "items": [[i, item] for i, item in enumerate(self.items) if item is not UNDEFINED],
         }  # fmt: skip
+        if record["values"] is not self.values:
+            record["keys"] = list(self.values)  # including those whose value is undefined
         return record if self.separator is UNDEFINED else record | {"separator": self.separator}
 
     def _defined(self) -> dict[str, Any]:
@@ -504,6 +506,7 @@ class Group:
         items: list[Any] = [UNDEFINED] * record["places"]
         for index, item in record["items"]:
             items[index] = item
+        values = dict.fromkeys(record.get("keys", ()), UNDEFINED) | record["values"]
         return cls(
             kind=record["kind"],
             msg=record["msg"],
@@ -512,7 +515,7 @@ class Group:
             separator=record.get("separator", UNDEFINED),
             chunk=record["chunk"],
             items=items,
-            values=record["values"],
+            values=values,
             size=record["size"],
         )
 
