@@ -151,6 +151,21 @@ def test_a_partition_column_that_loses_its_type_gets_a_warning(kind):
     assert warning.endswith(f"read back as {kind}.")
 
 
+def test_a_partition_column_of_floats_gets_a_warning():
+    table, style = read("id,fw\n1,3.10\n").frame, Style(partition_by=("fw",))
+    (warning,) = write_partitions([table], "parts", style, LocalPublishing(), Options())
+    assert warning.startswith('Column "fw" has floats')
+
+
+def test_times_of_day_in_excel_are_kept_or_their_conversion_is_logged():
+    times = [datetime.time(1, 30), None, datetime.time(0)]
+    table = from_arrow(pa.table({"id": [1, 2, 3], "took": times}))
+    write(table, "out.xlsx", Style(), LocalPublishing(), Options())
+    exact = read_table("out.xlsx", Options(keeps_types=True)).frame
+    assert to_arrow(exact)["took"].to_pylist() == times
+    assert 'column "took" were read as text' in read_table("out.xlsx", Options()).notes[0]
+
+
 def test_nested_cells_are_json_and_times_keep_nanoseconds():
     table = {
         "s": [{"a": Decimal("1.50"), "d": datetime.date(2024, 1, 1)}],

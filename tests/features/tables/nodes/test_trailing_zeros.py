@@ -12,6 +12,8 @@ from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.append_tables import AppendTables
+from vgd_kernel.features.tables.nodes.check_table import CheckTable
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
@@ -110,3 +112,40 @@ def test_decimals_with_infinity_become_floats(expression):
 def test_a_query_has_no_negative_zero_key():
     query = query_of(pd.DataFrame({"k": [-0.0, 1.0]}), [(GroupRows(by="k"), [])])
     assert str(lowering.collect(query, run).frame["k"][0]) == "0.0"
+
+
+def test_quoted_text_warns_if_it_matches_a_number_with_another_spelling():
+    table = read(SHORT).frame
+    for expression in ('fw = "3.10"', 'fw != "3.10"', 'fw in ("03.1", "4")', 'fw >= "3.10"'):
+        assert names_fw(where(expression), table), expression
+    for expression in ('fw = "3.1"', "fw = 3.10", 'fw = "3.30"'):
+        assert not names_fw(where(expression), table), expression
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("text", "warns"), [("3.10", True), ("3.30", False)])
+def test_a_query_warns_of_quoted_numbers_too(text, warns):
+    query = query_of(read(SHORT).frame, [(where(f'fw = "{text}"'), [])])
+    assert ('Column "fw"' in str(lowering.collect(query, run).warnings)) == warns
+
+
+def test_replacing_warns_if_it_matches_a_number_with_another_spelling():
+    step = CleanTable(rules=[{"action": "replace", "value": "3.10", "columns": ["fw"]}])
+    assert names_fw(step, read(SHORT).frame)
+    assert not names_fw(step, read(PADDED).frame)
+
+
+def test_a_change_of_zone_names_the_converted_column():
+    stop = pd.to_datetime(["2026-01-01", None], utc=True)
+    table = pd.DataFrame({"stop": stop, "start": stop.tz_convert("Europe/Berlin")})
+    step = AddColumn(column="r", mode="expression", expression="coalesce(stop, start)")
+    (warning,) = step.apply(table)[1]
+    assert warning.startswith('Column "start" was converted from Europe/Berlin to UTC')
+
+
+def test_checks_and_text_columns_warn_of_a_match_with_another_spelling():
+    table = read(SHORT).frame
+    check = CheckTable(rules=[{"test": "in list", "columns": ["fw"], "values": ["3.10", "3.2"]}])
+    assert names_fw(check, table)
+    assert '"other"' in where("fw = other").apply(table.assign(other="3.10"))[1][0]
+    assert not where("fw = other").apply(table.assign(other="3.1"))[1]

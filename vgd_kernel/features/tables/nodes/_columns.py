@@ -12,6 +12,7 @@ import math
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from decimal import Decimal
+from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
@@ -132,8 +133,34 @@ def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> No
         )
 
 
+def declared_order(dtype: Any) -> tuple[Any, ...]:
+    """Return the categories of a type from lowest to highest; empty if it declares no order."""
+    return tuple(dtype.categories) if getattr(dtype, "ordered", False) else ()
+
+
+def order_warnings(name: str, orders: Sequence[Sequence[Any]], result: Sequence[Any]) -> list[str]:
+    """Return a warning if declared orders are lost in their combination, or do not settle it."""
+    if not any(orders):
+        return []
+    advice = "Declare the same categories everywhere, or convert the column with text(…) first."
+    if not result:
+        return [
+            f'Column "{name}" is used with values that do not share its declared order, so '
+            f"that order is ignored. {advice}"
+        ]
+    declared = {pair for order in orders for pair in pairwise(order)}
+    return [
+        f'The declared orders of column "{name}" do not say whether "{low}" is below "{high}", so '
+        f"that was assumed. {advice}"
+        for low, high in pairwise(result)
+        if (low, high) not in declared
+    ][:1]
+
+
 def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> list[str]:
-    """Return warnings about the zones and types that change when columns are combined into one."""
+    """Return warnings about the zones, orders and types that change when columns are combined."""
+    if any(orders := [declared_order(each.dtype) for each in parts]):
+        return order_warnings(name, orders, declared_order(dtype))
     zones = {zone_name(each.dtype.tz) for each in parts if hasattr(each.dtype, "tz")}
     if dtype.kind == "M" and zones and not hasattr(dtype, "tz"):
         return [

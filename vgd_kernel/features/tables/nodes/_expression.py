@@ -15,6 +15,7 @@ import re
 import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from decimal import Decimal
 from itertools import pairwise
 from typing import Annotated, Any
 
@@ -421,12 +422,17 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if right.constant is None and sign in ("==", "!="):
         empty = is_empty(scope, [left])
         return empty if sign == "==" else operate(scope, "not", [empty])
+    if sign not in ("==", "!=") and (order := scope.shared_order([left, right])):
+        code = f"{scope.ranks(left, order)} {sign} {scope.ranks(right, order)}"
+        return Value(code, "boolean", Binding.COMPARISON)
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
     left, right = _comparable(scope, sign, left, right)
     if sign in ("==", "!="):
         _check_zeros(scope, left, right)
         _check_zeros(scope, right, left)
+    elif right.span:  # text in a formula has quotes, unlike a form's values
+        _check_spelling(scope, left, right)
     if left.kind == right.kind == "boolean" and not (right.is_single and sign in ("==", "!=")):
         left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if (
@@ -471,6 +477,14 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
 def _check_zeros(scope: Scope, value: Value, other: Value) -> None:
     """Warn if a column that has lost its trailing zeros is compared with text, or with another."""
     if not value.column or not (note := zero_note(scope.table, value.column)):
+        _check_spelling(scope, value, other)
+        if value.kind == "number" and not value.is_decimal and scope.holds_numbers(other):
+            is_equal = f'compare_exactly({scope.exact(value)}, "==", {scope.exact(other)})'
+            scope.table.warn_if(
+                rf'{is_equal} & {other.code}.astype("string").str.contains(r"\.\d+0$", na=False)',
+                f'Column "{other.column}" is compared as numbers, so "3.10" equals 3.1. To compare '
+                "it as text, put the other value in text(…). To confirm this, use number(…).",
+            )
         return
     if isinstance(other.constant, str):
         fraction = other.constant.strip().partition(".")[2]
@@ -480,6 +494,27 @@ def _check_zeros(scope: Scope, value: Value, other: Value) -> None:
         is_unsure = other.kind == "text" or (bool(other.column) and formats_differ(notes))
     if is_unsure or note == "merged":
         warn_of_lost_zeros(scope.table, value.column, "3.10 equals 3.1")
+    else:
+        _check_spelling(scope, value, other)
+
+
+def _check_spelling(scope: Scope, value: Value, other: Value) -> None:
+    """Warn if text such as "3.10" or "007" matches a number that is spelled differently."""
+    if value.kind != "number" or value.is_decimal or not isinstance(other.constant, str):
+        return
+    text = other.constant.strip().replace(",", ".")
+    if (number := read_number(text)) is None or value.constant is not UNDEFINED:
+        return
+    own = [repr(number), format(Decimal(repr(number)), "f")]
+    if (note := zero_note(scope.table, value.column)).isdigit():  # as its file spelled it
+        own.append(f"{number:.{note}f}")
+    if text not in own:
+        subject = f'Column "{value.column}"' if value.column else "The formula"
+        scope.table.warn_if(
+            f"{scope.series(value).within(Binding.SUM)} == {literal(number)}",
+            f'{subject} has numbers, so "{other.constant}" equals {number!r}. To tell them apart, '
+            f'set the column type to text in "read table". To confirm this, write {number!r}.',
+        )
 
 
 def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:

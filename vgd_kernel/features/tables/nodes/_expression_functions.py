@@ -104,8 +104,18 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
     if len(arguments) < minimum or (len(arguments) > len(parameters) and "…" not in parameters):
         problem = f"{name} was called with {len(arguments)} argument{'s' * (len(arguments) != 1)}"
         raise scope.wrong(problem, f"Use {function.signature}.", span)
+    if name in ("min", "max") and (order := scope.shared_order(arguments)):
+        columns = ", ".join(scope.series(each).code for each in arguments)
+        scope.may_be_na = True
+        code = f'declared_extreme("{name}", {literal(list(order))}, {columns})'
+        return Value(code, "text", order=order)
+    if name == "rank" and arguments[0].order:
+        arguments = [Value(scope.ranks(arguments[0], arguments[0].order), "number")]
     if not isinstance(function.code, str):
         write, value = function.code, function.code(scope, arguments)
+        choices = {"if": arguments[1:], "coalesce": arguments, "previous": arguments[:1]}
+        if order := scope.shared_order(choices.get(name, ()), is_closed=True):
+            value = replace(value, order=order)
         if name in ("if", "coalesce", "min", "max") and value.kind == "number":
             scope.note_decimal_form(value, arguments, lambda exact: write(scope, exact))
         return value
@@ -401,7 +411,7 @@ def _converter(kind: Kind, template: str) -> Write:
             code, table = template.format(value.code), scope.table
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
-        return replace(scope.to(kind, value), column=None, is_day=False)
+        return replace(scope.to(kind, value), column=None, is_day=False, order=())
 
     return write
 

@@ -40,8 +40,13 @@ def in_common_type(scope: Scope, values: Sequence[Value], kind: Kind | None = No
             columns.append(parts[at])
     voids = [parts[0].head(0).astype(object)] * (len(typed) < len(values))
     dtype = common_type(*columns, *voids)[0].dtype
-    name = next((value.column for value in values if value.column), "the result")
-    table.warn(*type_warnings(name, columns, dtype))
+    zoned = [at for at in typed if hasattr(parts[at].dtype, "tz")]
+    if hasattr(dtype, "tz"):
+        for at in zoned:
+            table.warn(*type_warnings(values[at].column or "the result", [parts[at]], dtype))
+    else:
+        names = (values[at].column for at in (*zoned, *typed))
+        table.warn(*type_warnings(next(filter(None, names), "the result"), columns, dtype))
     if dtype.kind == "O" and same[0].kind == "number":
         digits = dtype != "object" and functions()["common_digits"](*common_type(*columns))
         template = f"as_decimals({{}}, {digits})" if digits else "decimal_objects({})"

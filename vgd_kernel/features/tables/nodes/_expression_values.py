@@ -67,6 +67,7 @@ class Value:
         condition: Its code where it must be true or false, if a missing one is not simply false.
         is_numeral: It is a cell of a numeric text column, and converts like that column.
         is_day: It stands for declared dates without a time, and is stored as those.
+        order: The declared order of its strings, from lowest to highest.
     """
 
     code: str
@@ -85,6 +86,7 @@ class Value:
     condition: str = ""
     is_numeral: bool = False
     is_day: bool = False
+    order: tuple[str, ...] = ()
 
     def like(self, code: str) -> Value:
         """Return a column of the same type."""
@@ -151,9 +153,39 @@ class Scope:
         self.may_be_na |= getattr(dtype, "na_value", None) is pd.NA
         self.may_gain_na |= dtype is not None and dtype.kind in "iub"
         is_decimal = _columns.is_decimal(table, name)
+        kind = table.kind(name)
+        order = _columns.declared_order(dtype) if kind == "text" else ()
         return Value(
-            table.column(name), table.kind(name), column=name, span=span, is_decimal=is_decimal
+            table.column(name), kind, column=name, span=span, is_decimal=is_decimal, order=order
         )
+
+    def shared_order(self, values: Sequence[Value], *, is_closed: bool = False) -> tuple[str, ...]:
+        """Return the declared order that holds for some values, or warn that none does.
+
+        Args:
+            is_closed: It must have every string of the values, whatever the rows are.
+        """
+        values = [each for each in values if each.kind != "unknown"]
+        orders = [each.order for each in values if each.order]
+        if not orders or any(each.kind != "text" for each in values):
+            return ()
+        name = next((x.column for x in values if x.order and x.column), "the result")
+        order = tuple(functions()["common_order"](orders))
+        others = [x for x in values if not x.order and x.constant not in order]
+        if any(is_closed or each.constant is not UNDEFINED for each in others):
+            order = ()
+        self.table.warn(*_columns.order_warnings(name, orders, order))
+        for each in others if order else ():
+            self.table.warn_if(
+                f"{self.ranks(each, order)}.isna() & ~{self.series(each).within()}.isna()",
+                f'Column "{name}" is compared with text that is not in its declared order, which '
+                "counts as empty. To compare it as text, put it in text(…).",
+            )
+        return order
+
+    def ranks(self, value: Value, order: Sequence[str]) -> str:
+        """Return the code of the places that a value's strings have in a declared order."""
+        return f"declared_rank({self.series(value).code}, {literal(list(order))})"
 
     def holds_numbers(self, value: Value) -> bool:
         """Return whether a value is a text column of numbers."""
@@ -241,6 +273,8 @@ class Scope:
 
     def stored(self, value: Value) -> str:
         """Return the code of a value as a column of the table."""
+        if value.order and not value.column:
+            return f"with_order({self.series(value).code}, {literal(list(value.order))})"
         if value.is_day:
             return f'as_type({self.series(value).code}, "date32[pyarrow]")'
         return self.decimals(value) if value.is_decimal else value.array or value.code

@@ -9,6 +9,7 @@ from typing import Literal
 from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     dates,
+    declared_order,
     exact_numbers,
     is_arrow_decimal,
     is_category,
@@ -127,6 +128,8 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
     if function in ("min", "max"):
         return comparable(table, name, field)
     if function in ("first", "last") and is_category(table, name):
+        if table.frame is not None and declared_order(table.frame[name].dtype):
+            return table.column(name)
         is_text = table.kind(name) in ("text", "unknown")
         return (
             f"as_strings({table.column(name)})"

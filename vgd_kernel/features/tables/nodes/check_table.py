@@ -111,11 +111,14 @@ class Check(Item):
             value2=self.max,
             values=self.values,
         )
+        quiet = Table(table.name, table.frame)  # bad cells fail: no warning
         try:
-            claim = rule.write(Table(table.name, table.frame), field)  # bad cells fail: no warning
+            claim = rule.write(quiet, field)
         except FieldError as error:
             error.field = f"{field}.{'values' if is_list else 'min'}"
             raise
+        for condition, warning in quiet.conditions.items():
+            table.warn_if(condition, warning)
         assert claim is not None, "the rule is complete"
         return claim
 

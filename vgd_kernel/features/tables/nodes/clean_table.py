@@ -4,16 +4,19 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
-from typing import Literal
+from typing import Any, Literal
 
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
     converted,
+    declared_order,
     is_arrow_decimal,
     is_category,
     is_decimal,
+    is_free_text,
     numbers,
+    order_warnings,
     read_number,
     stray_word_columns,
     texts,
@@ -163,6 +166,8 @@ class Cleaning(Item):
                 return scope.stored(call(scope, "coalesce", [column, value], None))
             if value.kind == "date":  # a moment, and not all hours of its day
                 value = replace(value, constant=value.code)
+            elif value.kind == "number":  # as it was typed, in case 3.10 is not meant to be 3.1
+                value = constant(self.value)
             differs = operate(scope, "not", [operate(scope, "in", [column, value])])
             return scope.stored(call(scope, "if", [differs, column, new or constant(None)], None))
         if is_fill:
@@ -264,7 +269,9 @@ class CleanTable(TableStep):
                         f"Filling converts {quoted(names)} to numbers and overwrites the words. To "
                         'prevent that, turn on "Keep words" (keepWords).'
                     )
+            dtypes = {} if table.frame is None else table.frame.dtypes.to_dict()
             yield rule.write(table, f"rules.{at}")
+            yield _with_orders(table, rule, dtypes)
 
 
 # The rules of "clean table".
@@ -272,6 +279,26 @@ class CleanTable(TableStep):
 
 def _columns(table: Table) -> list[str]:
     return [] if table.frame is None else list(table.frame.columns)
+
+
+def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:
+    """Return code that restores the declared orders that a rule has dropped; warn of the others."""
+    codes = {}
+    for name, dtype in dtypes.items() if rule.action != "text" else ():
+        if not (order := declared_order(dtype)) or name not in _columns(table):
+            continue
+        if not is_free_text(table, name):
+            continue
+        new = {
+            "fill": {rule.value},
+            "replace": {rule.to} - {""},
+            "trim": {str(label).strip() for label in order},
+        }.get(rule.action, set())
+        if all(isinstance(label, str) for label in order) and new.issubset(order):
+            codes[name] = f"with_order({table.column(name)}, {literal(list(order))})"
+        else:
+            table.warn(*order_warnings(name, [order], ()))
+    return table.assign(codes)
 
 
 def _plain(table: Table, name: str) -> str:

@@ -108,6 +108,8 @@ class Condition(Item):
 
     def _compared(self, scope: Scope, sign: str, column: Value, text: str) -> Value:
         is_order, table_is_unknown = sign not in ("==", "!="), scope.table.frame is None
+        if text in column.order:
+            return operate(scope, sign, [column, constant(text)])
         if not is_order and text.lower() in _BOOLEANS and self._is_mostly_boolean(scope.table):
             column, text = call(scope, "lower", [column], None), text.lower()
         may_be_dates = table_is_unknown or (is_order and column.kind == "text")

@@ -14,6 +14,7 @@ import pandas as pd
 import pyarrow as pa
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
+from vgd_kernel.features.tables.nodes._columns import declared_order, order_warnings
 from vgd_kernel.features.tables.nodes._formats.dates import align_zones, wall_clock
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -81,6 +82,8 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
     """Return an Arrow column in a related type; None if a value or a local time would change."""
     if cells.null_count == len(cells):
         return pa.nulls(len(cells), kind)
+    if getattr(kind, "ordered", False) != getattr(cells.type, "ordered", False):
+        return None  # a cast would drop an order, or make one up
     with suppress(pa.ArrowException):
         cast = cells.cast(kind)
         is_inexact = pa.types.is_decimal(kind) and pa.types.is_floating(cells.type)
@@ -103,10 +106,17 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
     frame = in_order_of(frame, list(before.columns)).set_axis(before.columns, axis=1)
     schema = to_arrow(before).schema
     for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):
-        if cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
+        if (order := declared_order(before[name].dtype)) and not declared_order(frame[name].dtype):
+            if frame[name].dropna().isin(order).all():
+                frame[name] = frame[name].astype(object).astype(before[name].dtype)
+        elif cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
             frame[name] = from_arrow(pa.table({"": cast}))[""].array
     write_arrow(both := with_string_types(_concatenate(before, frame), [before]), path, format)
-    return [
+    warnings = []
+    for name in before.columns:
+        *orders, result = (declared_order(each[name].dtype) for each in (before, frame, both))
+        warnings += order_warnings(name, orders, result)
+    return warnings + [
         f"Column {quoted(old.name)} was {old.type} in the file and is now {new.type}, to hold the "
         'new rows. To keep the type, set it in "read table".'
         for old, new in zip(schema, to_arrow(both).schema, strict=True)

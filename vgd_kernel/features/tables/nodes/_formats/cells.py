@@ -31,6 +31,8 @@ class Column:
         values: Numbers, dates or booleans; None if there are none.
         is_text: False if the source declares another type for its strings, such as DATE.
         objects: The original cells, if they are nested, mixed, or must be preserved as text.
+        has_times: Some of its strings were times of day.
+        times: The cells as times of day, if it has nothing else.
     """
 
     name: str
@@ -38,6 +40,8 @@ class Column:
     values: Any = None
     objects: Sequence[Any] | None = None
     is_text: bool = True
+    has_times: bool = False
+    times: Any = None
 
 
 @dataclass(slots=True)
@@ -75,6 +79,9 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
     for each in counts.keys() & _KINDS.keys():
         kinds[_KINDS[each]] += counts[each]
     column = Column(name, objects=cells if is_exact or len(kinds) > 1 else None)
+    column.has_times = datetime.time in counts
+    if column.has_times and all(type(x) is datetime.time or x in ("", None) for x in cells):
+        column.times = pa.chunked_array([pa.array([x or None for x in cells], pa.time64("us"))])
     own: set[type] = set()
     if kinds:
         own = {each for each, kind in _KINDS.items() if kind == kinds.most_common(1)[0][0]}

@@ -157,6 +157,12 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if is_guessed and rule.kind == "text" and column.objects and _has_several_types(column):
             changed.setdefault("mixed with other values, which became text", []).append(column.name)
             rule.caveat = rule.caveat or _same_text_caveat(column.objects)
+        if column.has_times and rule.kind != "native" and not options.types.get(column.name):
+            advice = f" To keep them, turn on {KEEP_TYPES}." * (column.times is not None)
+            reading.notes.append(
+                f"The times of day in column {quoted(column.name)} were read as "
+                f"{rule.kind}{'s' * (rule.kind != 'text')}.{advice}"
+            )
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(
@@ -410,6 +416,8 @@ def _of_kind(column: Column, forced: str, options: Options) -> TypedColumn:
     own_kind = _kind_of(column.values)
     if column.texts is None and column.values is None:
         return TypedColumn(column.objects, Rule("native"))
+    if options.keeps_types and not forced and column.times is not None:
+        return TypedColumn(column.times, Rule("native"))
     if options.keeps_types and forced in ("", "text") and (exact := _verbatim(column, options)):
         return exact
     if forced == "date" and (serials := _serial_days(column)) is not None:

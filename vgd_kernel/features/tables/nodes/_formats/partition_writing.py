@@ -15,6 +15,7 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._columns import declared_order
 from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import (
@@ -163,6 +164,13 @@ def _partitions(
             raise TableError(text, field="partitionBy")
         names = {key: frame[key].dtype.name.lower().removesuffix("[pyarrow]") for key in kinds}
         kinds |= {x: own for x, own in names.items() if re.match(r"\D+(8|16|32)$|decimal", own)}
+        kinds |= {x: "ordered categories" for x in keys if declared_order(frame[x].dtype)}
+        warnings += [
+            f"Column {quoted(key)} has floats, so values such as 3.1 and 3.10 share a partition. "
+            'Set its type to text or decimal in "read table".'
+            for key in keys
+            if frame[key].dtype.kind == "f" and frame[key].count()
+        ]
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):

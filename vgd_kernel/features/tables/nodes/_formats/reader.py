@@ -275,9 +275,10 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += _mixed_notations(parts)
     combined.warnings[:0] = first.warnings
-    for name in combined.frame.columns[combined.frame.dtypes == "object"] if frames[1:] else ():
-        columns = [frame[name] for frame in frames if name in frame]
-        combined.warnings += type_warnings(name, columns, combined.frame[name].dtype)
+    for name in combined.frame.columns if frames[1:] else ():
+        if (dtype := combined.frame[name].dtype).kind in "OU":
+            columns = [frame[name] for frame in frames if name in frame]
+            combined.warnings += type_warnings(name, columns, dtype)
     for remarks in (combined.notes, combined.warnings):
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]

@@ -7,6 +7,8 @@ from __future__ import annotations
 
 import contextlib
 import json
+from graphlib import TopologicalSorter
+from itertools import pairwise
 from typing import Any
 
 import numpy as np
@@ -28,6 +30,8 @@ def common_dtype(*columns: Any) -> Any:
     dtypes = [each.dtype for each in columns]
     if len(set(dtypes)) == 1:
         return dtypes[0]
+    if all(each == "category" for each in dtypes) and (shared := common_categories(dtypes)):
+        return shared
     kinds = {"d" if is_arrow_decimal(each) else each.dtype.kind for each in columns}
     if kinds == {"M"}:  # times with and without a zone are read off the clock
         zones = [getattr(getattr(each, "pyarrow_dtype", each), "tz", None) for each in dtypes]
@@ -46,6 +50,29 @@ def common_dtype(*columns: Any) -> Any:
         return np.dtype("float64")
     is_plain = all(isinstance(each, np.dtype) for each in dtypes)
     return getattr(dtype, "numpy_dtype", dtype) if is_plain else dtype
+
+
+def common_categories(dtypes: list[Any]) -> Any:
+    """Return a type with all categories, in their declared order; None if the types conflict."""
+    dtypes = [each for each in dtypes if len(each.categories)] or dtypes[:1]
+    if len({(each.ordered, each.categories.inferred_type) for each in dtypes}) > 1:
+        return None
+    labels = dtypes[0].categories.append([each.categories for each in dtypes[1:]]).unique()
+    if not dtypes[0].ordered:
+        return pd.CategoricalDtype(labels.sort_values())
+    order = common_order([list(each.categories) for each in dtypes])
+    return pd.CategoricalDtype(pd.Index(order, labels.dtype), ordered=True) if order else None
+
+
+def common_order(orders: list[Any]) -> list[Any]:
+    """Return all labels in an order that agrees with each of some orders; [] if there is none."""
+    sorter: Any = TopologicalSorter(dict.fromkeys(sorted(set().union(*orders)), ()))
+    for low, high in sorted({pair for order in orders for pair in pairwise(order)}):
+        sorter.add(high, low)
+    try:
+        return list(sorter.static_order())
+    except ValueError:  # a cycle
+        return []
 
 
 def common_arrow_type(kinds: list[Any]) -> Any:
@@ -152,4 +179,12 @@ def melt_columns(table: Any, id_vars: list[str], value_vars: Any = None, **names
     return result
 
 
-__all__ = ("append_rows", "as_type", "choose_cells", "common_type", "fits_floats", "melt_columns")
+__all__ = (
+    "append_rows",
+    "as_type",
+    "choose_cells",
+    "common_order",
+    "common_type",
+    "fits_floats",
+    "melt_columns",
+)

@@ -180,6 +180,28 @@ def comparable_text(values: Any) -> Any:
     return values.where(ranks.notna()).astype(pd.CategoricalDtype(order, ordered=True))
 
 
+def declared_rank(values: Any, order: list[str]) -> Any:
+    """Return the place of each string in an order; NaN for other cells."""
+    places = pd.Index(order, dtype="object").get_indexer(values.astype(object))
+    return pd.Series(np.where(places < 0, np.nan, places), values.index)
+
+
+def with_order(values: Any, order: list[str]) -> Any:
+    """Return strings as ordered categories."""
+    if (ranks := declared_rank(values, order)).count() < values.count():
+        raise ValueError(f"Column {values.name!r} holds other values now. Export the flow again.")
+    cells = pd.Categorical.from_codes(ranks.fillna(-1).astype(int), pd.Index(order), ordered=True)
+    return pd.Series(cells, values.index)
+
+
+def declared_extreme(name: str, order: list[str], *columns: Any) -> Any:
+    """Return the "min" or "max" in an order: of several columns by row, or of one column."""
+    ranks = pd.concat([declared_rank(each, order) for each in columns], axis=1)
+    places = ranks.agg(name, axis=1) if columns[1:] else ranks.iloc[:, 0].agg(name)
+    places = pd.Series(places, ranks.index, "float64")
+    return places.map(dict(enumerate(order))).astype("string")
+
+
 def plain_values(values: Any) -> Any:
     """Return a categorical column in the type of its categories."""
     return values.astype(values.cat.categories.dtype) if values.dtype == "category" else values
@@ -189,6 +211,8 @@ __all__ = (
     "base_letters",
     "comparable_text",
     "compare_text",
+    "declared_extreme",
+    "declared_rank",
     "expect_text",
     "has_codes",
     "has_letter_codes",
@@ -201,5 +225,6 @@ __all__ = (
     "sorts_as_words",
     "text_rank",
     "time_values",
+    "with_order",
     "word_rank",
 )

@@ -10,6 +10,7 @@ from typing import Any
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._columns import declared_order
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.features.tables.nodes.join_tables import MAX_ROWS, JoinTables
@@ -47,7 +48,8 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
             if first != kind and not (first.is_signed_integer() and kind.is_signed_integer()):
                 raise NotLowered(f'Column "{name}" has different types in the tables.')
     samples = [table.sample for table in tables]
-    varying = [x for x in kinds if len({str(each.dtypes.get(x)) for each in samples}) > 1]
+    dtypes = {name: [each.dtypes.get(name) for each in samples] for name in kinds}
+    varying = [x for x in kinds if len({(str(y), declared_order(y)) for y in dtypes[x]}) > 1]
     if not varying:
         return _appended(tables)
     warnings = step.apply(*samples)[1]

@@ -42,6 +42,8 @@ def lower_code(step: TableStep, source: Query) -> Query:
     lines = code_of(step, reference := Table(TABLE, probe))
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
+    if isinstance(step, CleanTable) and reference.conditions and lines[1:]:
+        raise NotLowered("A warning depends on the rows that an earlier rule gives.")
     for condition, warning in reference.conditions.items():
         query = _warning_if(condition, warning, query, probe)
     for at, line in enumerate(lines):
