@@ -27,6 +27,8 @@ _TYPES = {
 
 NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
+SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
+_NESTED_ZONE = re.compile(r"<.*tz=(?!UTC|Etc/UTC|\+00:00)")
 
 WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
 SHARED_KEYS = (
@@ -35,6 +37,10 @@ SHARED_KEYS = (
 )
 _KEEP_TIME = 'Store it as TIMESTAMP, or keep only the day with "dates and text".'
 NO_NANOSECONDS = "loses its nanoseconds in this database. Convert it to text first."
+DROPS_NESTED_ZONE = (
+    'Column "{}" has nested times, whose time zone DuckDB does not keep, so a time may fall on '
+    "another day. Convert them to text first, or give them a column of their own."
+)
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
 
@@ -207,6 +213,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
                 if cells and _count_keys(cells) != _count_keys(arrays[column].to_pylist())
             }
             data = pyarrow.table(arrays)
+            zoned = (field.name for field in data.schema if _NESTED_ZONE.search(str(field.type)))
+            losses += map(DROPS_NESTED_ZONE.format, zoned)
             return Incoming(name, columns, data, is_optional, zones, (), uneven, losses)
         cells = [
             (type == "JSON" and _as_json_cells(_objects(value, column)))
@@ -331,8 +339,9 @@ def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
         return cells
     is_decimal = type.startswith("DECIMAL")
     if is_decimal and not all(fits_float(x) and abs(x or 0) < 2**63 for x in cells):
+        kind = "decimals" if array.type.scale else "integers"
         raise SqlError(
-            f'Column "{column}" has decimals with more digits than SQLite stores (15). Convert it '
+            f'Column "{column}" has {kind} with more digits than SQLite stores exactly. Convert it '
             "to text, or use DuckDB."
         )
     if type.startswith("TIMESTAMP"):

@@ -9,6 +9,7 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -99,6 +100,15 @@ class Fetched:
                 cells = pyarrow.array(map(_clean, self.rows[at].to_pylist()), field.type)
                 self.rows = self.rows.set_column(at, field, cells)
 
+    def restore_nested_zones(self, incoming: Any) -> None:
+        """Give nested times in Arrow rows the zones of the incoming column with that name."""
+        zoned = {each.name: each.type for each in incoming if re.search("<.*tz=", str(each.type))}
+        for at, own in enumerate(self.rows.schema):
+            if own.name in zoned and _shape(own.type) == _shape(zoned[own.name]):
+                with suppress(ValueError, NotImplementedError):  # the query changed the values
+                    cells = self.rows[at].cast(zoned[own.name])
+                    self.rows = self.rows.set_column(at, own.name, cells)
+
     def packed(self) -> list[Any]:
         """Return it as plain data, to leave a confined worker."""
         rows = _plain_rows(self.rows) if isinstance(self.rows, list) else to_stream(self.rows)
@@ -183,6 +193,14 @@ class Fetched:
                 warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
+
+
+def _shape(kind: Any) -> Any:
+    """Return what DuckDB keeps of an Arrow type, for comparison."""
+    if kind.num_fields:
+        fields = map(kind.field, range(kind.num_fields))
+        return [(x.name if str(kind).startswith("struct") else "", _shape(x.type)) for x in fields]
+    return "zoned" if getattr(kind, "tz", None) else str(kind).removeprefix("large_")
 
 
 def _unstable_types(frame: Any, declared: Sequence[str], database: Database) -> Iterator[str]:
@@ -395,6 +413,8 @@ def frame_of(
             series[name] = arrow_columns.from_arrow(pyarrow.table({name: column}))[name]
         elif arrow_columns.has_far_dates(column):
             raise SqlError(f'Column "{name}" has dates outside years 1 to 9999. CAST it AS TEXT.')
+        elif types.is_nested(column.type):  # in the form that `as_declared` recognizes
+            series[name] = pd.Series(arrow_columns.object_cells(column), dtype=object)
         else:
             series[name] = column.to_pandas(use_threads=False, integer_object_nulls=True)
     arrays = zip(names, columns, strict=True)

@@ -13,7 +13,15 @@ from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.features.sql.incoming import NO_NANOSECONDS, SHARED_KEYS, Bound, Incoming, quoted
+from vgd_kernel.features.sql.incoming import (
+    DROPS_NESTED_ZONE,
+    NO_NANOSECONDS,
+    SETS_ZONE,
+    SHARED_KEYS,
+    Bound,
+    Incoming,
+    quoted,
+)
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
@@ -42,7 +50,6 @@ _ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
 _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
-_SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _UTC = ("UTC", "Etc/UTC", "+00:00")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
 _DELETES_AGAIN = (
@@ -360,7 +367,7 @@ class Session:
 
     def _for_message(self, script: Script, message: Bound) -> Fetched:
         zones = {zone for table in message.tables for zone in table.zones}
-        has_zone = len(zones) == 1 and not _SETS_ZONE.search(self.database.setup)
+        has_zone = len(zones) == 1 and not SETS_ZONE.search(self.database.setup)
         has_zone &= self.database.dialect != "mysql"
         in_zone = self._driver.in_zone(zones.pop()) if has_zone else contextlib.nullcontext()
         if self.database.table:
@@ -369,7 +376,16 @@ class Session:
         loaded = [table.name for table in message.tables if self._load_table(table)]
         with in_zone:
             fetched = self._for_rows(script, message.rows)
+        for table in message.tables if not SETS_ZONE.search(self.database.setup) else ():
+            if hasattr(table.data, "schema") and hasattr(fetched.rows, "schema"):
+                fetched.restore_nested_zones(table.data.schema)
         last = script.statements[-1]
+        for table in message.tables:
+            nested = {DROPS_NESTED_ZONE.format(name): name for name in table.columns}
+            for text in nested.keys() & table.losses:
+                name = f'"?{re.escape(nested[text])}"?'
+                if re.search(rf"(?i)\({name}\W|\b{name}[.[]", last.text):  # it reads their parts
+                    fetched.warnings.add(text)
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
         uneven = (name for table in message.tables if table.name in loaded for name in table.uneven)
         fetched.warnings.update(map(SHARED_KEYS.format, uneven))

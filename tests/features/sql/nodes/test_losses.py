@@ -12,7 +12,11 @@ from sql_nodes import Desk, call
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.results import Fetched
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_declared,
+    from_arrow,
+    to_arrow,
+)
 
 LONG = Decimal("12345678901234567.89")
 FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
@@ -280,3 +284,51 @@ def test_infinite_dates_and_uuids_name_their_column(stack):
     with Desk(stack, engine="duckdb").start("SELECT uuid() id", output="dataframe") as live:
         call(live, payload={})
         assert ['"id" is returned as text' in line.text for line in live.logs()] == [True]
+
+
+@pytest.mark.parametrize("url", ["", "postgresql://"])
+@pytest.mark.parametrize(
+    ("sql", "zones", "count"),
+    [
+        ("INSERT INTO t VALUES (:a)", ["Europe/Berlin"], 1),
+        ("INSERT INTO t VALUES (?)", ["Europe/Berlin"], 1),
+        ("UPDATE t SET a = :a", ["Europe/Berlin"], 1),
+        ("INSERT INTO t VALUES (:a::DATE)", ["Europe/Berlin"], 1),
+        ("INSERT INTO t VALUES (CAST(:a AS TEXT))", ["Europe/Berlin"], 1),
+        ("INSERT INTO t VALUES (date_trunc('day', :a))", ["Europe/Berlin"], 1),
+        ("INSERT INTO t VALUES (:a)", ["UTC"], 0),
+        ("INSERT INTO t SELECT a FROM payload", ["Europe/Berlin"], 0),
+        ("INSERT INTO t SELECT a FROM payload", ["Europe/Berlin", "UTC"], 1),
+    ],
+)
+def test_times_that_become_text_in_another_zone_get_a_warning(url, sql, zones, count):
+    table = pd.DataFrame([dict(zip("ab", map(FINE.tz_convert, zones), strict=False))])
+    database = Database(engine="server" if url else "duckdb", url=url)
+    warnings = {*losses(Arguments(table, table), sql, database, {"t": {"a": "VARCHAR"}})}
+    assert ['"a"' in text and "time zone" in text for text in warnings] == [True] * count
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("zone", ["UTC", "Europe/Berlin"])
+def test_nested_columns_keep_their_declared_types(stack, zone):
+    item = pa.struct({"t": pa.timestamp("ms", zone), "kwh": pa.decimal128(9, 3)})
+    cell = {"t": FINE.floor("s"), "kwh": Decimal("1.100")}
+    table = pa.table(
+        {"one": pa.array([cell, None], item), "many": pa.array([[cell], []], pa.list_(item))}
+    )
+    result = Desk(stack, engine="duckdb").rows("FROM payload", table, output="dataframe")
+    assert to_arrow(as_declared(result)).equals(table)
+
+
+def test_the_precision_of_nested_decimals_does_not_depend_on_their_values():
+    [kind] = to_arrow(pd.DataFrame({"p": [[{"kwh": Decimal("1.100")}]]})).schema.types
+    assert kind == pa.list_(pa.struct({"kwh": pa.decimal128(38, 3)}))
+
+
+@pytest.mark.integration
+def test_empty_columns_with_a_declared_type_get_no_warning(stack):
+    kinds = pa.string(), pa.float32(), pa.float64(), pa.dictionary(pa.int32(), pa.string())
+    table = from_arrow(pa.table([pa.nulls(1, kind) for kind in kinds], list("abcd")))
+    live = Desk(stack, engine="duckdb").start("", table="t")
+    call(live, payload=table.assign(e=None))
+    assert [line.text[:19] for line in live.logs()] == ['Column "e" is empty']

@@ -15,11 +15,18 @@ import pytest
 from pyarrow import parquet
 
 from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.appending import append
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.sources import local_sources
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_declared,
+    as_objects,
+    from_arrow,
+    to_arrow,
+)
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.plan.files import File, NotScannedError
 from vgd_kernel.features.tables.plan.parquet import scan_parquet
@@ -442,3 +449,28 @@ def test_times_of_day_are_iso_text_in_json():
     rows = pd.DataFrame({"at": [datetime.time(7, 30), datetime.time(7, 30, 0, 120)]})
     write(rows, "o.json", Style(), LocalPublishing(), Options())
     assert Path("o.json").read_text() == '[{"at":"07:30:00"},{"at":"07:30:00.000120"}]'
+
+
+@pytest.mark.parametrize(
+    ("kind", "cell"),
+    [
+        (pa.list_(pa.string()), ["a", None]),
+        (pa.list_(pa.int32()), [1]),
+        (pa.list_(pa.int64()), []),
+        (pa.list_(pa.decimal128(9, 3)), [Decimal("2.5")]),
+        (pa.struct({"a": pa.int8(), "b": pa.string()}), {"a": 2, "b": None}),
+    ],
+)
+def test_python_objects_are_appended_to_a_nested_column(kind, cell):
+    parquet.write_table(pa.table({"x": pa.array([cell], kind)}), "old.parquet")
+    rows, options = pd.DataFrame({"x": [cell]}), Options(format="parquet")
+    assert not append(rows, Path("old.parquet"), Path("new.parquet"), options)
+    assert parquet.read_table("new.parquet").equals(pa.table({"x": pa.array([cell] * 2, kind)}))
+
+
+@pytest.mark.parametrize("item", [pa.float32(), pa.float64()])
+def test_nulls_and_nans_in_lists_stay_apart(item):
+    cells = [{"v": [1.5, None, float("nan")]}, {"v": None}, None]
+    table = pa.table({"x": pa.array(cells, pa.struct({"v": pa.list_(item)}))})
+    result = to_arrow(as_declared(as_objects(from_arrow(table))))
+    assert (result.schema.types, str(result["x"].to_pylist())) == (table.schema.types, str(cells))

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
-from datetime import date
+from datetime import date, datetime
 from decimal import Decimal
 from itertools import islice
 from numbers import Number
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
+from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, words_of
@@ -45,6 +45,20 @@ _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
     'too, or convert the times to UTC with "dates and text"'
 )
+_NO_ZONE = (
+    'drops the time zone, and may shift the time. Convert the times to UTC with "dates and text", '
+    "and store them as TIMESTAMPTZ"
+)
+_NO_ZONE_OF_DAY = "drops the time zone, and may shift the day. Store only the local day"
+_OTHER_ZONE = "may not keep the times in their own time zone. Convert them to text first"
+_CONVERTED_ELSEWHERE = (
+    'Column "{}" is converted in the session\'s time zone, not in its own, so a time may fall on '
+    'another day. Convert it first with "dates and text", or set the time zone in the setup SQL.'
+)
+_CONVERSION = (
+    r"\b(date\w*|year|month|day\w*|week|hour|strftime|to_char|concat) \( ('[^']*' , )?{0} [,)]"
+    r"| {0} (as |[: ]*)(date|time|timestamp|text|varchar) (?!with )| from {0} \)| {0} \||\| {0} "
+)
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 
@@ -56,16 +70,28 @@ def losses(
     payload, words = message.payload, words_of(sql, database.dialect)
     named = payload if isinstance(payload, Mapping) and not database.table else {"payload": payload}
     read = [x for name, x in named.items() if database.table or str(name).lower() in words]
-    inputs = read if database.table else [*filter(is_table, read), message.values]
+    values = message.values
+    if isinstance(values, list | tuple) and "?" in words and not is_table(values):
+        values = {f"?{number}": value for number, value in enumerate(values, 1)}
+    inputs = read if database.table else [*filter(is_table, read), values]
     sources = list(map(columns_of, inputs))
     columns = ChainMap(*sources)
     inserted = inserted_names(sql, database.dialect, tables, list(sources[0]))
+    has_zones = database.dialect in ("duckdb", "postgresql")
+    bound = {x for x in sources[-1] if "?" in words or re.search(rf'(?i):"?{re.escape(x)}\b', sql)}
+    for name in sorted(bound) if has_zones and not SETS_ZONE.search(database.setup) else ():
+        is_converted = re.search(_CONVERSION.format(re.escape(name)), f"{' '.join(words)} ")
+        if is_converted and _has_offset(sources[-1][name]):
+            yield _CONVERTED_ELSEWHERE.format(name)
     adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
     for name, type in tables.get(database.table.lower(), {}).items() or inserted:
         cells, effect = _cells(columns.get(name, ()), type), ""
         if type in _SINGLE and str(getattr(columns.get(name), "dtype", "")).lower() == "float32":
             continue
-        if TEXT.match(type) and adds_zero:
+        if TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ())):
+            zones = {str(time.tzinfo) for each in columns.values() for time in _zoned(each)}
+            effect = _OTHER_ZONE if name in bound or len(zones) > 1 else ""
+        elif TEXT.match(type) and adds_zero:
             effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
         elif type in ("ENUM", "SET") and database.dialect == "mysql":
             effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
@@ -117,6 +143,20 @@ def _cells(column: Any, type: str) -> Iterator[Any]:
     table = pa.table([*shapes, cells], ["length", "point", "start", "cell"])
     examples = table.group_by(table.column_names[:3]).aggregate([("cell", "one")])
     yield from examples["cell_one"].to_pylist()
+
+
+def _zoned(column: Any) -> Iterator[datetime]:
+    """Yield the times with a zone, if the column starts with one."""
+    if str(getattr(column, "type", "timestamp")).startswith("timestamp"):
+        cells = (x.as_py() if hasattr(x, "as_py") else scalar(x) for x in column)
+        for cell in islice((cell for cell in cells if cell is not None), CHECKED_ROWS):
+            if not (isinstance(cell, datetime) and cell.tzinfo):
+                return
+            yield cell
+
+
+def _has_offset(column: Any) -> bool:
+    return any(time.utcoffset() for time in _zoned(column))
 
 
 def _is_whole_float(cell: Any) -> bool:
@@ -176,7 +216,7 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
     if clock and has_zone and re.search("[1-9]", clock[1] or ""):
         yield _DROPS_ZONE
     elif clock and clock[1] and not has_zone:
-        yield "drops the time zone, and may shift the time. Store it as TIMESTAMPTZ"
+        yield _NO_ZONE if type != "DATE" else _NO_ZONE_OF_DAY
     elif clock and not clock[1] and has_zone:
         yield "assumes the session's time zone. Give the times their own zone first"
 

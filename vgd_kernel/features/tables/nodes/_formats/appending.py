@@ -86,6 +86,9 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
         return None  # a cast would drop an order, or make one up
     with suppress(pa.ArrowException):
         cast = cells.cast(kind)
+        is_nested = kind.num_fields and "tz=" not in str(cells.type)
+        if is_nested and cast.to_pylist() == cells.to_pylist():
+            return cast  # empty lists have no item type to cast back to
         is_inexact = pa.types.is_decimal(kind) and pa.types.is_floating(cells.type)
         back = (cast.cast(pa.string()) if is_inexact else cast).cast(cells.type)
         if _family(kind) == _family(cells.type) and back == cells:
@@ -109,6 +112,8 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
         if (order := declared_order(before[name].dtype)) and not declared_order(frame[name].dtype):
             if frame[name].dropna().isin(order).all():
                 frame[name] = frame[name].astype(object).astype(before[name].dtype)
+        elif kind.num_fields and cells.type == kind:  # which Python's lists and dicts have too
+            frame[name] = from_arrow(pa.table({"": cells.cast(kind)}))[""].array
         elif cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
             frame[name] = from_arrow(pa.table({"": cast}))[""].array
     write_arrow(both := with_string_types(_concatenate(before, frame), [before]), path, format)

@@ -128,6 +128,12 @@ def is_empty_text(frame: Any, name: Any) -> bool:
     return "string" in note and frame[name].dtype == object and not frame[name].count()
 
 
+def has_source_type(frame: Any, name: Any) -> bool:
+    """Return whether a column without values has a declared type, and not just a default one."""
+    is_noted = name in json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+    return is_noted or bool(re.search(r"float32|category|\[pyarrow]", frame[name].dtype.name))
+
+
 def stored_nans(column: Any) -> Any:
     """Return a mask of the cells that are `STORED_NAN`, or None if there is none."""
     if column.dtype.name not in ("float32", "float64"):
@@ -176,6 +182,17 @@ def zoned_times(frame: Any) -> dict[Any, Any]:
     return columns
 
 
+def _widened(kind: Any) -> Any:
+    """Return an inferred type with the largest precision for all of its decimals."""
+    import pyarrow as pa
+
+    if pa.types.is_struct(kind):
+        return pa.struct([field.with_type(_widened(field.type)) for field in kind])
+    if pa.types.is_list(kind):
+        return pa.list_(_widened(kind.value_type))
+    return pa.decimal128(38, kind.scale) if pa.types.is_decimal128(kind) else kind
+
+
 def to_arrow(frame: Any, schema: Any = None) -> Any:
     """Return the Arrow table to be written; no type depends on the size of the values."""
     import pyarrow as pa
@@ -190,10 +207,8 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
         is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()
-        if pa.types.is_decimal128(field.type) and column.dtype == object:
-            cells = table[at].cast(pa.decimal128(38, field.type.scale))
-        elif str(field.type).startswith("list<item: decimal128") and column.dtype == object:
-            cells = table[at].cast(pa.list_(pa.decimal128(38, field.type.value_type.scale)))
+        if "decimal128" in str(field.type) and column.dtype == object:
+            cells = table[at].cast(_widened(field.type))
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
         elif pa.types.is_dictionary(field.type) and schema is None:
@@ -230,8 +245,37 @@ def has_far_dates(array: Any) -> bool:
     return bool(days.min(initial=0) < -719_162 or days.max(initial=0) > 2_932_896)
 
 
+def _with_list_nans(array: Any, *, marks: bool) -> Any:
+    """Mark the NaNs in lists as `STORED_NAN`, or turn those without a mark into nulls.
+
+    NumPy has NaN for the nulls in a list too.
+    """
+    import pyarrow as pa
+
+    kind = array.type
+    if not re.search(r"list<.*: (float|double)", str(kind)) or not len(array):
+        return array
+    array = pa.concat_arrays(getattr(array, "chunks", [array]))
+    if pa.types.is_struct(kind):
+        fields = [_with_list_nans(array.field(at), marks=marks) for at in range(kind.num_fields)]
+        return pa.StructArray.from_arrays(fields, fields=list(kind), mask=array.is_null())
+    if not (pa.types.is_list(kind) or pa.types.is_large_list(kind)):
+        return array
+    items = _with_list_nans(array.values, marks=marks)
+    if str(items.type) in ("float", "double"):
+        numbers = items.to_numpy(zero_copy_only=False)
+        if marks:
+            numbers, is_null = np.where(np.isnan(numbers), STORED_NAN, numbers), items.is_null()
+        else:
+            is_null, is_stored = np.isnan(numbers), stored_nans(pd.Series(numbers))
+            is_null = is_null if is_stored is None else is_null & ~is_stored
+        items = pa.array(numbers, items.type, mask=np.array(is_null))
+    return type(array).from_arrays(array.offsets, items, kind, mask=array.is_null())
+
+
 def object_cells(array: Any) -> Any:
     """Return an Arrow array as Python objects; nested integers stay exact beside nulls."""
+    array = _with_list_nans(array, marks=True)
     if has_far_dates(array):
         words = {None: None} | {day: word for word, day in _INFINITE_DAYS.items()}
         days = array.cast("int32").to_pylist()
@@ -318,7 +362,7 @@ def as_declared(frame: Any, *sources: Any) -> Any:
                 array = pa.array(map(_with_uuid_bytes, cells), _storage_type(field.type))
                 array = array.cast(field.type)
             else:
-                array = pa.array(cells, field.type)
+                array = _with_list_nans(pa.array(cells, field.type), marks=False)
         except (pa.ArrowException, TypeError, ValueError, OverflowError):
             continue
         before, after = cells.tolist(), object_cells(array).tolist()
