@@ -101,7 +101,7 @@ async def test_an_error_that_nobody_observes_goes_to_the_program_s_log(registry,
     run = await start(FlowDocument([node("n", type="number", value="x")]), registry)
     run._components.reports.log(None, "error", "nobody listens")
     await run.stop()
-    assert ("vgd_kernel.engine.reporting.reports", logging.ERROR) in [
+    assert ("vgd_kernel.engine.reporting.event_dispatch", logging.ERROR) in [
         r[:2] for r in caplog.record_tuples
     ]
 

@@ -10,7 +10,7 @@ import pytest
 
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.services import lossless
-from vgd_kernel.services.parcels import Unpacker
+from vgd_kernel.services.message_serialization import Unpacker
 
 FIXTURE = Path(__file__).with_name("fixtures") / "tables-9f3c9dd7.msgpack"
 """Its "parcel" is in the form of an outbox's row, which a wire sends in parts."""

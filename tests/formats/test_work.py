@@ -27,8 +27,8 @@ from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.nodered.admin import library, runtime_settings
 from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
 from vgd_kernel.features.nodered.admin.request import AdminRequest, User
+from vgd_kernel.features.nodered.runtime.credential_store import Vault
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
-from vgd_kernel.features.nodered.runtime.vault import Vault
 from vgd_kernel.features.nodered.settings import ServeSettings
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.document.pins import pins_of

@@ -38,7 +38,7 @@ LOWEST = {
     "": KERNEL_TESTS,
     "ai arrow dashboard mesh nodejs notify ocr serving sql tables telemetry": """
         features/tables features/sql features/serving services/heavy/test_pickling.py
-        services/test_parcels.py services/network/test_http_protocol.py
+        services/test_message_serialization.py services/network/test_http_protocol.py
         services/test_lossless.py
         features/deployments/test_dashboard.py features/monitoring/test_tracing.py
         features/jobs/nodes/test_sending.py features/deployments/mesh/test_node.py

@@ -10,7 +10,7 @@ from servers import host_pid, run_platform
 from waiting import until
 
 from vgd_kernel.features.deployments import link
-from vgd_kernel.features.deployments.control import machine
+from vgd_kernel.features.deployments.control import placement_state
 from vgd_kernel.features.deployments.lease import LEASE_S
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.defaults("deployments")]
@@ -76,7 +76,7 @@ async def test_a_call_that_holds_the_gil_ends_and_a_crash_fails_only_its_own_flo
             await answers(service, name)
             assert host_pid(service, name) == pid
 
-        monkeypatch.setattr(machine, "LOSSES_ALLOWED", 1)
+        monkeypatch.setattr(placement_state, "LOSSES_ALLOWED", 1)
         await service.put("crash", flow("", at_start="import ctypes\nctypes.string_at(0)"))
         await until(lambda: service.describe("crash")["state"] == "failed")
         assert "terminated by signal 11" in service.describe("crash")["reason"]

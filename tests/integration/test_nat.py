@@ -18,7 +18,7 @@ from waiting import wait_until
 from wheels import wheel
 
 from vgd_kernel.features.deployments.link import ATTENTIVE_S
-from vgd_kernel.features.deployments.uplink.pace import METERED, PACES
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES
 
 pytestmark = [
     pytest.mark.integration,

@@ -23,7 +23,7 @@ from vgd_kernel.features.tables.plan.cluster import partitions
 from vgd_kernel.features.tables.plan.cluster.distribution import distribute
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.files import File
-from vgd_kernel.features.tables.plan.work import CancelledError, Work
+from vgd_kernel.features.tables.plan.query_resources import CancelledError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed
 

@@ -10,7 +10,7 @@ import pytest
 
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.nodes.parser.json import Json
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.testing import run_node
 
 ID = "00000000-0000-0000-0000-000000000007"
@@ -38,4 +38,4 @@ async def test_a_value_has_a_json_form_and_reaches_a_notebook_as_it_is(value, te
     outcome = await run_node(Json(), [{"payload": {"a": [value]}}, {"payload": value}])
     assert [msg["payload"] for msg in outcome.outputs[0]] == [f'{{"a":[{text}]}}', text]
     assert to_jsonable(value, strict=True) == shown
-    assert repr(exact.read(json.loads(json.dumps(exact.write(value))))) == repr(value)
+    assert repr(typed_json.read(json.loads(json.dumps(typed_json.write(value))))) == repr(value)

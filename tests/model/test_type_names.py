@@ -12,13 +12,13 @@ import vgd_kernel as vgd
 from vgd_kernel.app import check_flow, start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.planning.compile import compile_flow
-from vgd_kernel.features.deployments.modules import (
+from vgd_kernel.features.deployments.notebook.portable import portable
+from vgd_kernel.features.deployments.worker_requirements import (
     OVERRIDES,
     installed_modules,
     named_for,
     needed_modules,
 )
-from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.jobs.running.cluster_runs import refuse_unsupported
 from vgd_kernel.features.jobs.running.node_types import missing_package, text_for_worker
 from vgd_kernel.features.jobs.running.orders import Order

@@ -12,7 +12,7 @@ from traitlets.config import Config
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.cells import rerun
-from vgd_kernel.notebook.copies import Copies, Copy
+from vgd_kernel.notebook.change_detection import Copies, Copy
 
 START = 'from vgd_kernel import Flow, col\nflow = Flow("f")\nt = rides = flow.inject(name="rides")'
 

@@ -34,8 +34,8 @@ from vgd_kernel.engine.delivery.lineage import Ancestor, Lineage
 from vgd_kernel.engine.delivery.links import Answer, Links
 from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
 from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.execution.shared_state import SharedRunState
-from vgd_kernel.engine.execution.world import RunComponents
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
 from vgd_kernel.engine.lifecycle.deployment import Deployed, Deployer
@@ -49,8 +49,8 @@ from vgd_kernel.engine.measurement.metrics import FlowAccount, Metrics, NodeMetr
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, Readers, compile_flow
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.engine.planning.islands import TabEngine
-from vgd_kernel.engine.planning.order import OrderAnalysis
-from vgd_kernel.engine.reporting.reports import Observer, OnError, Reports
+from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
+from vgd_kernel.engine.reporting.event_dispatch import Observer, OnError, Reports
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.reporting.tracer import Tracer
 from vgd_kernel.engine.reporting.verdict import RunFacts, UnhandledErrors, Verdict, decide
@@ -62,9 +62,9 @@ from vgd_kernel.engine.scheduling.sampling import Sampler
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.engine.scheduling.timers import Timers
 from vgd_kernel.engine.scheduling.watchdog import Watch
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.contexts import Contexts
-from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.document.queue_limits import QueueLimit, QueuePolicy
@@ -828,8 +828,8 @@ class RunOptions:
         snapshot: A result of `Run.snapshot` to resume from.
         persister: Persists states and memory contexts; its saved data overrides ``snapshot``.
         observer: Gets every event of the run, including those during startup.
-        one_by_one: Disable the shortcuts of `vgd_kernel.engine.planning.order`: same results, but
-            slower.
+        one_by_one: Disable the shortcuts of `vgd_kernel.engine.planning.switch_shortcuts`: same
+            results, but slower.
         counts_by_deploy: The meter records all counts at each deployment: 10 ms for 1,000 nodes.
         prepare: Called with the run before its nodes start, to observe it from the beginning.
         on_stopped: Awaited when the run has stopped, to close its resources.

@@ -66,7 +66,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.cells.program import Program
     from vgd_kernel.notebook.cells.rerun import Reruns
     from vgd_kernel.notebook.cells.session import CellSession
-    from vgd_kernel.notebook.drawn.tracker import EditTracker
+    from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, State
     from vgd_kernel.notebook.recording import FlowRecording
@@ -550,7 +550,7 @@ class BaseFlow(FlowDocument):
     def _choose_mode(self, notebook: Notebook) -> None:
         """Write canvas edits into the cells if the front end can, and no changes are stored."""
         from vgd_kernel.notebook.cells.session import CellSession
-        from vgd_kernel.notebook.drawn.tracker import EditTracker
+        from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
 
         flow = cast("Flow", self)
         tracker = self._tracker = EditTracker(flow, notebook)
@@ -1045,7 +1045,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.live_run import LiveRun
         from vgd_kernel.notebook.loop import engine_loop
         from vgd_kernel.services.inspection import Inspection
-        from vgd_kernel.services.inspection.peeking import last_batches
+        from vgd_kernel.services.inspection.pin_requests import last_batches
 
         entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
         inspection = Inspection()

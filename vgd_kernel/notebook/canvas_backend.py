@@ -24,7 +24,7 @@ from vgd_kernel.model.message import clone
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.values.preview import preview
-from vgd_kernel.notebook.copies import Copies, Modifications
+from vgd_kernel.notebook.change_detection import Copies, Modifications
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.freshness import Freshness

@@ -354,7 +354,7 @@ def receiver_before(source: str, names: Mapping[str, Any]) -> Receiver | None:
 
 def expression_method(source: str) -> Any:
     """Return the method of an expression that a source ends in, such as ``col("a").is_in``."""
-    from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values
+    from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values
 
     try:
         code = parse_python(f"({source[_expression_start(source) :]}\n)", mode="eval").body

@@ -11,7 +11,7 @@ from typing import Any
 from vgd_kernel.model.document.staleness import Definitions, definitions_of, has_results, outdated
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.services.results import ResultStore, RunResults
+from vgd_kernel.services.result_cache import ResultStore, RunResults
 
 _PAUSE_S = 0.05
 """Debounces the many document changes of one edit into one frame."""

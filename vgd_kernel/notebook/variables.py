@@ -26,7 +26,7 @@ from vgd_kernel.notebook.drawn.notebook import running_cell
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.notebook.pinning import pinned_bytes
 from vgd_kernel.services.confinement.entries import asked_by
-from vgd_kernel.services.private_values import is_pandas, private_copy
+from vgd_kernel.services.deep_copies import is_pandas, private_copy
 from vgd_kernel.services.variables import Snapshots, write_snapshot
 
 if TYPE_CHECKING:

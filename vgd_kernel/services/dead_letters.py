@@ -12,8 +12,8 @@ from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.preview import preview
 from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.services import exact
-from vgd_kernel.services.parcels import Incomplete, Parcel, Unpacker, join, size
+from vgd_kernel.services import typed_json
+from vgd_kernel.services.message_serialization import Incomplete, Parcel, Unpacker, join, size
 
 Json = dict[str, Any]
 
@@ -71,8 +71,8 @@ def _exact_form(msg: Message) -> Any:
     cuts: list[int] = []
     try:
         to_jsonable(msg, strict=True)
-        data = exact.write(msg)
-        exact.read(data, lambda rows, of: cuts.append(rows))
+        data = typed_json.write(msg)
+        typed_json.read(data, lambda rows, of: cuts.append(rows))
     except Exception:  # noqa: BLE001 - foreign types may raise anything; the list says "not whole"
         return None
     return None if cuts or len(json.dumps(data)) > MAX_BYTES else data

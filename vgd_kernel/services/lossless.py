@@ -1,6 +1,6 @@
 """Lossless JSON encoding of values, which fails rather than approximate them.
 
-`exact` is for looking at values, so it truncates tables, redacts secrets and falls back to a
+`typed_json` is for looking at values, so it truncates tables, redacts secrets and falls back to a
 description. This module builds on its format for values that replace the original. Reading never
 unpickles anything or imports a module that the data names.
 """
@@ -20,10 +20,10 @@ from vgd_kernel.model.js.kinds import BigInt, ErrorValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.serialize import MAX_DEPTH
-from vgd_kernel.services import exact
-from vgd_kernel.services.exact import MARK
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import column_apart, column_together
+from vgd_kernel.services.typed_json import MARK
 
 
 def _error_value(items: Any) -> ErrorValue:
@@ -109,15 +109,15 @@ def _write_scalar(value: Any, path: str) -> Any:
     if isinstance(value, Path):
         return {MARK: "Path", "text": _without_secret(value.as_posix(), path)}
     if kind is datetime.timedelta:
-        return exact.write(value)
+        return typed_json.write(value)
     if kind in (bytes, bytearray, memoryview):
         _without_secret(bytes(value).decode("utf-8", "replace"), path)
-        data = exact.write(bytes(value))
+        data = typed_json.write(bytes(value))
         return {MARK: "bytearray", "bytes": data} if kind is bytearray else data
     if kind in (float, datetime.datetime, datetime.date):
-        return exact.write(value)
+        return typed_json.write(value)
     if kind is datetime.time and (value.tzinfo is None or value.utcoffset() is not None):
-        return exact.write(value)
+        return typed_json.write(value)
     raise TypeError(kind)
 
 
@@ -134,7 +134,7 @@ def _write_numpy(value: Any, inner: Callable[..., Any], path: str) -> Any:
         return {MARK: "objects", "dtype": dtype, "shape": list(value.shape), "items": items}
     if value.dtype.names:
         inner(value.tolist())  # refuses secrets in its fields
-    data = exact.write(value)
+    data = typed_json.write(value)
     if not isinstance(data, dict) or data.get(MARK) != "array":
         raise TypeError(f"{path} has the dtype {value.dtype}")
     return data
@@ -157,7 +157,7 @@ def _write_pandas(value: Any, inner: Callable[..., Any], path: str) -> Any:
     if value is pandas.NA or value is pandas.NaT:
         return {MARK: "NA" if value is pandas.NA else "NaT"}
     if kind is pandas.Timestamp:
-        return {**exact.write(value), "unit": value.unit}
+        return {**typed_json.write(value), "unit": value.unit}
     if kind is pandas.Timedelta:
         return {MARK: "Timedelta", "parts": inner([value.to_timedelta64()])}
     if kind is pandas.Period:
@@ -235,7 +235,7 @@ def read(data: Any) -> Any:
         return _FROM_TEXT[kind](data["text"])
     match kind:
         case "float" | "bytes" | "date" | "time" | "datetime" | "timedelta" | "Path" | "array":
-            return exact.read(data)
+            return typed_json.read(data)
         case "undefined":
             return UNDEFINED
         case "defaultdict":
@@ -268,7 +268,7 @@ def _read_pandas(kind: str, data: dict[str, Any]) -> Any:
         case "NA" | "NaT":
             return getattr(pandas, kind)
         case "Timestamp":
-            return exact.read(data).as_unit(data["unit"])
+            return typed_json.read(data).as_unit(data["unit"])
         case "Timedelta" | "Interval":
             return getattr(pandas, kind)(*read(data["parts"]))
         case "Period":

@@ -7,14 +7,14 @@ from time import process_time
 
 from goals import Row, middle_of
 
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Joined,
     Load,
     Lost,
     Settled,
     StartOn,
 )
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.replicas import Part
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard

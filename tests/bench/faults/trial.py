@@ -23,7 +23,7 @@ from faults import stations
 from faults.cables import Cables
 from faults.verdict import Id, Life, complaints
 from vgd_kernel.app import Platform
-from vgd_kernel.features.deployments.control import machine
+from vgd_kernel.features.deployments.control import placement_state
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S
 from vgd_kernel.features.deployments.service import Deployments
 
@@ -121,7 +121,7 @@ class Trial:
         keeping = None
         try:
             # this suite kills more workers than a flow may lose that is to be trusted
-            with self.cables.laid(), patch.object(machine, "LOSSES_ALLOWED", 1000):
+            with self.cables.laid(), patch.object(placement_state, "LOSSES_ALLOWED", 1000):
                 keeping = asyncio.ensure_future(self._keep_workers())
                 await self.start_scheduler()
                 await self.start_server()

@@ -31,7 +31,6 @@ from vgd_kernel.features.healing.forecasts import (
     most_relevant,
     rising,
 )
-from vgd_kernel.features.healing.machine import Healer, Round
 from vgd_kernel.features.healing.outlook import Outlook, add_predictions
 from vgd_kernel.features.healing.readings import (
     FlowReading,
@@ -41,6 +40,7 @@ from vgd_kernel.features.healing.readings import (
     WorkerReading,
 )
 from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.healing.state_machine import Healer, Round
 
 FROM = 6 * DAY
 """Alarms count from this minute on; the days before are history."""

@@ -15,13 +15,13 @@ from typing import Literal
 
 from vgd_kernel.features.deployments.probe import SAMPLE_EVERY_S, bucket_of
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.ends import End
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, Strategy
 from vgd_kernel.features.deployments.rollouts.readings import PAST_S
 from vgd_kernel.features.deployments.rollouts.service import BASELINE_S
 from vgd_kernel.features.deployments.rollouts.state import Observation, RolloutState
+from vgd_kernel.features.deployments.rollouts.terminal_nodes import End
 
 BASE_RATE = 0.005
 """Share of the messages at which the old revision errs."""

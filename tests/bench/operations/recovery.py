@@ -13,7 +13,7 @@ from cluster.recovering import TICKS
 from goals import Measure, Row, middle_of
 from waiting import until
 
-from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
+from vgd_kernel.features.deployments.control.placement_state import LOSSES_ALLOWED
 from vgd_kernel.features.deployments.service import Deployments
 
 KILLS = 20

@@ -22,7 +22,7 @@ from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
-from vgd_kernel.services.inspection.running import context_questions
+from vgd_kernel.services.inspection.run_requests import context_questions
 
 pytestmark = pytest.mark.integration
 

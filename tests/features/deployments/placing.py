@@ -1,7 +1,7 @@
 """A placement machine to try: cards of workers, parts of flows, and a bench that checks it."""
 
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.control.machine_events import SetDesiredState, Settled, Show
+from vgd_kernel.features.deployments.control.placement_events import SetDesiredState, Settled, Show
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.replicas import Part, deployment_of
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard

@@ -23,7 +23,7 @@ from vgd_kernel.features.healing.dead_letters import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
@@ -138,7 +138,7 @@ class Worker:
 
     async def dead_letters(self):
         letters = self.run.custody.dead_letters
-        return [(exact.read(letter["msg"])["payload"], letter["reason"]) for letter in letters]
+        return [(typed_json.read(letter["msg"])["payload"], letter["reason"]) for letter in letters]
 
     async def close(self):
         await self.host.close()

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 from placing import Bench, card, hosted, part
 
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Drain,
     Expired,
     FollowOn,

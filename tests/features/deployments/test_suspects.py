@@ -8,8 +8,7 @@ from dataclasses import replace
 import pytest
 from placing import Bench, card, part
 
-from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Busy,
     Joined,
     Lost,
@@ -17,6 +16,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     Started,
     StartOn,
 )
+from vgd_kernel.features.deployments.control.placement_state import LOSSES_ALLOWED
 
 FLOWS = [f"f{number}" for number in range(8)]
 

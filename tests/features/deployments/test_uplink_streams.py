@@ -13,9 +13,9 @@ from processes import Processes, listens
 from proxies import tinyproxy_command
 from waiting import until
 
-from vgd_kernel.features.deployments.uplink.carrier import JOIN, UPLINK, listening
 from vgd_kernel.features.deployments.uplink.dialer import Proxy, dial, dial_any, is_address
 from vgd_kernel.features.deployments.uplink.multiplexer import WINDOW_BYTES, Multiplexer
+from vgd_kernel.features.deployments.uplink.websocket_tls import JOIN, UPLINK, listening
 from vgd_kernel.features.deployments.wires.link import Peer, is_worth_dialing
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.authority import Authority

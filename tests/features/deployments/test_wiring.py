@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 from placing import Bench, card, part
 
-from vgd_kernel.features.deployments.control.machine_events import Joined, Lost, Started
+from vgd_kernel.features.deployments.control.placement_events import Joined, Lost, Started
 from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
 from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.wires import TO_ALL

@@ -9,7 +9,7 @@ import pytest
 from patience import PATIENCE_S
 from ports import closed_port
 
-from vgd_kernel.features.deployments.control.directory import dashboard_of
+from vgd_kernel.features.deployments.control.worker_discovery import dashboard_of
 from vgd_kernel.features.deployments.errors import WorkerRefusedError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.worker import worker

@@ -4,7 +4,6 @@ from dataclasses import replace
 
 from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.losses import Facts, assessed
-from vgd_kernel.features.healing.machine import CarryOut, Changed, Finished, Healer, Round
 from vgd_kernel.features.healing.outlook import Outlook, add_predictions
 from vgd_kernel.features.healing.readings import (
     FlowReading,
@@ -16,6 +15,7 @@ from vgd_kernel.features.healing.readings import (
     WorkerReading,
 )
 from vgd_kernel.features.healing.settings import HealingSettings
+from vgd_kernel.features.healing.state_machine import CarryOut, Changed, Finished, Healer, Round
 
 
 def flow(name="plant", failing=0.0, *, messages=100, revision=1, copy=None, cause="node", **fields):

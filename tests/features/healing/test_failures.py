@@ -6,7 +6,7 @@ from collections import deque
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
 from vgd_kernel.model.distribution.wires import PoisonError
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.dead_letters import MAX_BYTES
 
 
@@ -54,6 +54,6 @@ def test_a_message_is_held_exactly_or_else_as_a_preview():
     ):
         failures.record("n", "n", "no", each, False)
     whole, *previews = held(failures, received=1000)
-    assert exact.read(whole["msg"]) == msg
+    assert typed_json.read(whole["msg"]) == msg
     assert [message["is_whole"] for message in previews] == [False] * 3
     assert len(str(previews)) < 10_000

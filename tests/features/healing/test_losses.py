@@ -9,8 +9,8 @@ from vgd_kernel.features.healing.analysis import Findings
 from vgd_kernel.features.healing.incidents import REMEDIES, Key, Step, Subject, Symptom
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.losses import RISKS, Facts, assessed, losses_of
-from vgd_kernel.features.healing.machine import Round
 from vgd_kernel.features.healing.monitor import ask_replica
+from vgd_kernel.features.healing.state_machine import Round
 from vgd_kernel.model.errors import FlowError
 
 KINDS = ("context", "state", "memory", "messages", "run")

@@ -90,7 +90,7 @@ def test_changing_what_all_functions_need_is_an_error(path, monkeypatch):
 
 def test_a_loop_that_cannot_be_stopped_is_reported_for_every_message(monkeypatch):
     use_posted_v8(monkeypatch)
-    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 0)
+    monkeypatch.setattr("vgd_kernel.services.javascript.portable_isolate._GRACE_POLLS", 0)
     for error in chain({"func": "await 0; for (;;) {}", "timeout": 0.1}):
         assert "Fix the loop and restart the flow" in error
 

@@ -19,7 +19,7 @@ from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.cells.comparison import wires_in
 from vgd_kernel.notebook.cells.program import Binding, ChoiceNeeded, EditRefused
-from vgd_kernel.notebook.copies import Copies, Copy
+from vgd_kernel.notebook.change_detection import Copies, Copy
 from vgd_kernel.notebook.drawn import notebook as notebooks
 from vgd_kernel.notebook.flow_notebook import code_and_entries, code_for
 

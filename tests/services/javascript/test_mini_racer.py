@@ -111,7 +111,7 @@ def cancel_in_a_promise(isolate: JavaScript, code: str) -> None:
 
 
 def test_a_loop_that_awaits_is_ended(isolate: JavaScript, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 1200)
+    monkeypatch.setattr("vgd_kernel.services.javascript.portable_isolate._GRACE_POLLS", 1200)
     with pytest.raises(NodeTimeoutError, match="longer than"):
         cancel_in_a_promise(isolate, "while (true) await 0;")
     assert isolate.evaluate("1 + 1") == 2
@@ -121,7 +121,7 @@ def test_a_loop_in_a_promise_gives_up_the_isolate_and_the_next_is_good(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     choose("posted", monkeypatch)
-    monkeypatch.setattr("vgd_kernel.services.javascript.posted._GRACE_POLLS", 2)
+    monkeypatch.setattr("vgd_kernel.services.javascript.portable_isolate._GRACE_POLLS", 2)
     factory = MiniRacerFactory()
     isolate = factory.isolate("key")
     with pytest.raises(NodeTimeoutError):
@@ -251,7 +251,8 @@ def test_an_interrupt_ends_the_call_and_not_the_isolate(monkeypatch: pytest.Monk
 @pytest.mark.integration
 def test_recursion_is_an_error_on_the_small_thread_stacks_of_macos() -> None:
     code = (
-        "from vgd_kernel.services.javascript.posted import PostedV8; v8 = PostedV8(2**26);"
+        "from vgd_kernel.services.javascript.portable_isolate import PostedV8;"
+        "v8 = PostedV8(2**26);"
         "print(v8.evaluate(b'(function f() { __host.clock(); f(); })()', 60)); v8.close()"
     )
     command = ["sh", "-c", 'ulimit -s 512; exec "$@"', "sh", sys.executable, "-c", code]

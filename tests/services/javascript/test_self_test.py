@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.native import native
-from vgd_kernel.services.javascript.posted import PostedV8
+from vgd_kernel.services.javascript.portable_isolate import PostedV8
 
 
 @pytest.fixture(autouse=True)

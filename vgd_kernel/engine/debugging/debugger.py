@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.hooks import Hooks
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.reporting.reports import Reports
+from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.clock import Clock
 from vgd_kernel.engine.scheduling.ports import Inbox
 from vgd_kernel.engine.scheduling.scheduler import Scheduler

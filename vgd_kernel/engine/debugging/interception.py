@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.hooks import Failed, Hooks
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.reporting.reports import Reports
+from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.ports import Outgoing, Route, Target
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.runtime.hooks import (

@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.reporting.readiness import is_source
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.document.wiring import reachable, wires_of

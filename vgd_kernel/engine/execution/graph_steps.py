@@ -18,7 +18,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.document.graphs import DONE, GraphShape

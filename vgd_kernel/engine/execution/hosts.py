@@ -11,9 +11,9 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.handler_wrappers import ignore, tapped
 from vgd_kernel.engine.execution.node_context import NodeContext
-from vgd_kernel.engine.execution.targets import ignore, tapped
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.planning.compile import Plan, flow_policy
 from vgd_kernel.engine.planning.islands import (
     Guarantees,

@@ -25,9 +25,9 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.diagnosis import follows_untaken_branch
 from vgd_kernel.engine.execution.graph_steps import GraphSteps
+from vgd_kernel.engine.execution.run_components import Closer, RunComponents
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
-from vgd_kernel.engine.execution.world import Closer, RunComponents
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall

@@ -14,7 +14,7 @@ from typing import cast
 
 from vgd_kernel.engine.delivery.links import LINK_IN
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.planning.compile import (
     NodePlan,
@@ -33,7 +33,7 @@ from vgd_kernel.engine.planning.differences import (
     differences,
     other_entries,
 )
-from vgd_kernel.engine.planning.order import OrderAnalysis
+from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
 from vgd_kernel.engine.reporting.routing import Routing
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.checks.validation import refuse

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
 from vgd_kernel.engine.lifecycle.starter import Starter
 from vgd_kernel.engine.scheduling.clock import TimerHandle

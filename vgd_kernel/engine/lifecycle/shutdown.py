@@ -9,7 +9,7 @@ import inspect
 from collections.abc import Awaitable, Collection
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import Closer, RunComponents
+from vgd_kernel.engine.execution.run_components import Closer, RunComponents
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
 
 STOP_LIMIT_S = 2.0

@@ -14,9 +14,7 @@ from typing import Any
 from vgd_kernel.engine.debugging.interception import Interception
 from vgd_kernel.engine.delivery.part_ids import PartIds
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.hosts import Hosts
-from vgd_kernel.engine.execution.node_context import NodeContext
-from vgd_kernel.engine.execution.targets import (
+from vgd_kernel.engine.execution.handler_wrappers import (
     asynchronous,
     completing,
     ignore,
@@ -26,7 +24,9 @@ from vgd_kernel.engine.execution.targets import (
     pipelined,
     tapped,
 )
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.hosts import Hosts
+from vgd_kernel.engine.execution.node_context import NodeContext
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.lifecycle.python_environment import check_outsider
 from vgd_kernel.engine.lifecycle.shutdown import close_some
 from vgd_kernel.engine.planning.compile import flow_policy
@@ -45,7 +45,7 @@ from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.python.environment import Installation, python_sources
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.pipeline import Pipeline
+from vgd_kernel.model.runtime.batch_handler import Pipeline
 from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.model.telemetry.events import status_arguments

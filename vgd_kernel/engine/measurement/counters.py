@@ -6,7 +6,7 @@ from itertools import chain, islice
 from typing import Any
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 

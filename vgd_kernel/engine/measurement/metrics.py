@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.sampling import Samples

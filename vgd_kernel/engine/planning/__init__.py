@@ -2,5 +2,6 @@
 
 - `compile`: the plan. `environment`: its environment variables. `differences`: what a deployment
   restarts.
-- `order`, `compile.Readers`: which shortcuts are safe. `islands`: which tabs run in Node-RED.
+- `switch_shortcuts`, `compile.Readers`: which shortcuts are safe. `islands`: which tabs run in
+  Node-RED.
 """

@@ -1,5 +1,6 @@
 """Errors, statuses, logs, node health and traces.
 
-- `reports`: the entry point. `routing`: catch, status and complete nodes. `errors`: error messages.
+- `event_dispatch`: the entry point. `routing`: catch, status and complete nodes. `errors`: error
+  messages.
 - `readiness`: faults of started nodes. `tracer`: spans.
 """

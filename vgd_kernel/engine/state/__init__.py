@@ -2,5 +2,5 @@
 
 - `contexts`: those of a run. `context_store`: one store. `context_loans`: values lent to Node.js.
 - `snapshot`, `change_tracker`: full and incremental saves.
-- `custody`: acknowledgements, checkpoints and dead letters.
+- `acknowledgements`: acknowledgements, checkpoints and dead letters.
 """

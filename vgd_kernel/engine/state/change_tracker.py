@@ -16,8 +16,8 @@ from functools import partial
 from itertools import islice
 from typing import Any, Protocol, cast
 
+from vgd_kernel.engine.state.acknowledgements import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
-from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpResponse

@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, MutableMappin
 from itertools import islice
 from typing import Any
 
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.context_store import (
     CommittedStore,
     NamedStore,
     ScopeStore,
     UnlistedValues,
 )
-from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.document.expand import Expanded

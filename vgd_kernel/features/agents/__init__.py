@@ -9,8 +9,8 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.model.llm.t
 - `routing`: the router. `routing.link` makes the attempts and applies the **timeout of an outgoing
   call**; `routing.retries` and `vgd_kernel.model.runtime.circuits` decide whether there is another.
 - `calling`: one client for each protocol.
-- `offering`: the servers. `offering.gate` checks tokens, origins and rates for all protocols, and
-  `offering.calls` holds the open calls and their **timeout**.
+- `offering`: the servers. `offering.access_control` checks tokens, origins and rates for all
+  protocols, and `offering.calls` holds the open calls and their **timeout**.
 """
 
 from vgd_kernel.feature import Feature

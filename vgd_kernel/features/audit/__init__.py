@@ -5,7 +5,7 @@ records the difference, without secrets. Each entry holds the hash of the previo
 or missing entry is detected.
 
 - `log`: the append-only file of JSON lines. `chain`: its hashes.
-- `differences`: the fields that a request changed. `changes`: filters and formats entries.
+- `differences`: the fields that a request changed. `search`: filters and formats entries.
 - `periods`: parses time ranges such as ``last week``, for queries of the log and of usage.
 """
 

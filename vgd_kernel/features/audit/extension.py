@@ -21,9 +21,9 @@ from vgd_server.routes import declared
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.feature import FeatureError
-from vgd_kernel.features.audit.changes import Subject, subject_of
 from vgd_kernel.features.audit.differences import Facts, Hidden, difference
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.audit.search import Subject, subject_of
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.model.security.secret_stripping import without_secrets

@@ -17,7 +17,7 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from vgd_kernel.features.audit.chain import Entry, link
-from vgd_kernel.features.audit.changes import ChangeQuery, query_changes
+from vgd_kernel.features.audit.search import ChangeQuery, query_changes
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import BINARY, locked, sync_folder
 

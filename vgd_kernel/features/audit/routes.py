@@ -10,10 +10,10 @@ from tornado import web
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 
-from vgd_kernel.features.audit.changes import FILTERS, ChangeQuery
 from vgd_kernel.features.audit.differences import NODES, Facts
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.audit.search import FILTERS, ChangeQuery
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import FlowDocument
 

@@ -9,10 +9,10 @@ a flow needs it, and its code is not sandboxed.
   and `node_classes` generates a class, a form and help for each.
 - Running: `sidecar` supervises the process, `flat_flow` builds the flow that it runs, and
   `hosted_nodes` tracks its nodes and their messages, and disables those that crash it.
-- Bridges to the run: `reports` (messages, counts and errors), `context_bridge` (context values) and
-  `web` (HTTP and WebSockets).
-- `user_folder` finds the nodes next to a flow, and `renewals` stores the credentials they change.
-  `outlines` and `js_literals` read their types without running them.
+- Bridges to the run: `sidecar_handlers` (messages, counts and errors), `context_bridge` (context
+  values) and `http_proxy` (HTTP and WebSockets).
+- `user_folder` finds the nodes next to a flow, and `credential_updates` stores the credentials they
+  change. `static_node_types` and `js_literals` read their types without running them.
 - `palette`: searching npm and installing packages, starting at `palette.manager`.
 """
 
@@ -27,7 +27,7 @@ FEATURE = Feature(
         "palette.requests",
         "palette.manager",
         "palette.specs",
-        "renewals",
+        "credential_updates",
         "settings",
         "user_folder",
         "settings_server",

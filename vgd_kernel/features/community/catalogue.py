@@ -149,7 +149,7 @@ class Catalogue:
         from vgd_kernel.features.community.node_classes import (
             node_classes,  # few have any package
         )
-        from vgd_kernel.features.community.outlines import outline
+        from vgd_kernel.features.community.static_node_types import outline
 
         if self._types.get(package) or not package.has_nodes:
             return self._types.get(package, {})

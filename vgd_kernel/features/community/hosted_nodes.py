@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.features.community.flat_flow import CORE_CONFIGS, CORE_PACKAGE
 from vgd_kernel.features.community.packages import Package
-from vgd_kernel.features.community.reports import NodeJsError
+from vgd_kernel.features.community.sidecar_handlers import NodeJsError
 from vgd_kernel.model.catalog.community import Guest, RunView
 from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.message import Message

@@ -10,8 +10,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
-from vgd_kernel.features.community.web import Relay
 from vgd_kernel.features.community.web_routes import WebRoutes
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.nodejs.process import Launch

@@ -14,8 +14,8 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
-from vgd_kernel.features.community.web import Relay
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.layers import Layer, as_prefix, only_below

@@ -22,6 +22,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.planning.islands import FILE_TYPES
 from vgd_kernel.features.community.context_bridge import ContextBridge
+from vgd_kernel.features.community.credential_updates import Renewals
 from vgd_kernel.features.community.flat_flow import flat_flow
 from vgd_kernel.features.community.hosted_nodes import (
     CrashAnalyzer,
@@ -31,9 +32,8 @@ from vgd_kernel.features.community.hosted_nodes import (
     package_in,
 )
 from vgd_kernel.features.community.palette.missing_packages import named_libraries
-from vgd_kernel.features.community.renewals import Renewals
-from vgd_kernel.features.community.reports import Reports, with_live_parts
 from vgd_kernel.features.community.runtime_directory import LOADING, RuntimeDirectory
+from vgd_kernel.features.community.sidecar_handlers import Reports, with_live_parts
 from vgd_kernel.features.community.web_routes import early_claims
 from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global

@@ -7,7 +7,7 @@ import logging
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any
 
-from vgd_kernel.features.community.web import Relay
+from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.net.http import AsgiApp, HttpRoute, HttpServer

@@ -12,10 +12,10 @@ each heartbeat, and `condition` turns them into the status that every interface 
 *card* lists its ``CAPABILITIES``, so a server can also use workers of the previous release.
 
 - `service`: `Deployments`, the entry point for routes and other features. `store`: its tables.
-- `planner` chooses workers. `control.machine` decides on every event (pure: events in, effects
-  out), and `control.controller` executes the effects over a `link` to each worker.
+- `planner` chooses workers. `control.placement_state` decides on every event (pure: events in,
+  effects out), and `control.controller` executes the effects over a `link` to each worker.
   `control.embedded` is the server's built-in cluster, and `control.scaling` sizes it.
-  `control.suspects` finds the replica that crashes workers.
+  `control.crash_isolation` finds the replica that crashes workers.
 - `worker`: the worker process. `worker.endpoint` takes orders and `worker.host` runs the replicas.
   A worker can run offline: `worker.data_directory` stores its encrypted orders and its state. After
   a reboot it resumes what the placement's ``when_alone`` allows, under the old epochs, and the
@@ -29,10 +29,10 @@ each heartbeat, and `condition` turns them into the status that every interface 
 - `rollouts`: every revision enters through `rollouts.service`, which stores the pure
   `rollouts.state` before it updates replicas. `rollouts.judge` gives **a canary's verdict** by
   e-values, which stay valid however often they are checked. `rollouts.behavior` compares HTTP
-  statuses, the flow's `rollouts.ends` and latency, which a `probe` on the workers measures only
-  during a rollout. During a canary the sources stay with the old revision, and a hidden node sends
-  slots of keys to the new one (`canary`, `wires.shift`). A stage is the deployment ``NAME.STAGE``
-  (`rollouts.stages`).
+  statuses, the flow's `rollouts.terminal_nodes` and latency, which a `probe` on the workers
+  measures only during a rollout. During a canary the sources stay with the old revision, and a
+  hidden node sends slots of keys to the new one (`canary`, `wires.canary_split`). A stage is the
+  deployment ``NAME.STAGE`` (`rollouts.stages`).
 - A part with ``each`` has one *instance* on every device of a group (`control.placement_rules`),
   with its own `device_values`. `rollouts.waves` releases a revision to them step by step,
   `rollouts.wave_rollout` evaluates it, and `group_status` summarizes them. `worker.failing_nodes`
@@ -47,10 +47,10 @@ FEATURE = Feature(
     requires=("agents", "ai", "audit", "edge", "environments", "serving"),
     exports=(
         "control.catalog",
-        "control.directory",
+        "control.worker_discovery",
         "control.embedded",
-        "control.machine",
-        "control.machine_events",
+        "control.placement_state",
+        "control.placement_events",
         "control.scaling",
         "errors",
         "gateway.route_table",
@@ -72,7 +72,7 @@ FEATURE = Feature(
         "store.deployments",
         "store.state",
         "table_chunks",
-        "uplink.pace",
+        "uplink.heartbeat_intervals",
         "worker.data_directory",
         "worker.endpoint",
         "worker.host",

@@ -329,7 +329,8 @@ class DeploymentCalls(BaseClient):
             node: The ID or name of a debug node to filter by.
             after: Only messages with a higher ``seq``; ``next`` is the value for the next call.
             wait_s: How long to wait for the first message if there is none yet.
-            exact: Include the data to restore exact Python types; see `vgd_kernel.services.exact`.
+            exact: Include the data to restore exact Python types; see
+                `vgd_kernel.services.typed_json`.
             numbers: The form of NaN and infinities: ``null``, or ``marked`` for objects such as
                 ``{"$vgd": "number", "text": "NaN"}``.
         """

@@ -29,14 +29,14 @@ from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.hardware import fingerprint_of
-from vgd_kernel.features.deployments.uplink.carrier import (
+from vgd_kernel.features.deployments.uplink.dialer import Proxy, dial, is_address
+from vgd_kernel.features.deployments.uplink.websocket_tls import (
     JOIN,
     UPLINK,
     OnStreams,
     Service,
     listening,
 )
-from vgd_kernel.features.deployments.uplink.dialer import Proxy, dial, is_address
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError
 from vgd_kernel.services.cluster.mesh_config import MeshSettings, own_address
 from vgd_kernel.services.security.authority import SECRET_BYTES, Authority, RevokedError

@@ -22,7 +22,7 @@ from __future__ import annotations
 
 import math
 
-from vgd_kernel.features.deployments.uplink.pace import PACES
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES
 from vgd_kernel.system.clock import boot_clock
 
 LEASE_S = 5.0

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, Self
 from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.errors import WorkerBusyError, WorkerRefusedError
 from vgd_kernel.features.deployments.heartbeat import is_running, watch_heartbeat
-from vgd_kernel.features.deployments.uplink.pace import METERED, PACES
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
 from vgd_kernel.model.net.loopback import is_loopback

@@ -1228,7 +1228,7 @@ components:
         node: {type: string}
         name: {type: string}
         msg: {type: object}
-        exact: {type: object, description: "Properties of `msg` that JSON cannot represent, as encoded by `vgd_kernel.services.exact`."}
+        exact: {type: object, description: "Properties of `msg` that JSON cannot represent, as encoded by `vgd_kernel.services.typed_json`."}
         value: {}
         labeled: {description: "`value` with the row labels of its tables as columns. Omitted if there are none."}
         property: {type: string}

@@ -1,4 +1,4 @@
-"""The placement machine's model of a deployment and its replicas (*copies* in the code).
+"""The placement state machine's model of deployments and replicas (*copies* in the code).
 
 Each partition of a flow runs as one or more replicas. A replica's ID is the deployment's name, with
 the replica number and the partition name where there is more than one: ``plant``, ``plant#1``,
@@ -101,7 +101,7 @@ class Copy:
         id: See `copy_id`.
         epoch: The epoch of its last start.
         part: Its partition; None once it is no longer wanted (its epoch must not be reused).
-        phase: See `vgd_kernel.features.deployments.control.machine`.
+        phase: See `vgd_kernel.features.deployments.control.placement_state`.
         reason: Why it is in this phase; empty if that is obvious.
         address: Its worker while starting, running or updating; otherwise empty.
         missed: The worker that may still run it while it is missing, and when that was lost.

@@ -22,7 +22,7 @@ from vgd_kernel.features.deployments.control.catalog import Catalog, check_place
 from vgd_kernel.features.deployments.control.cluster import Cluster, DaskCluster
 from vgd_kernel.features.deployments.control.controller import GROUP_SHOW_S, Controller
 from vgd_kernel.features.deployments.control.journals import Journal, Journals
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Drain,
     Restart,
     Retire,

@@ -22,8 +22,8 @@ from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from vgd_kernel.engine.state.acknowledgements import RECEIPTS
 from vgd_kernel.engine.state.change_tracker import LOGS
-from vgd_kernel.engine.state.custody import RECEIPTS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.features.deployments.table_chunks import encode_chunk
 from vgd_kernel.model.runtime.context_stores import REPLICATED

@@ -10,7 +10,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.runtime.buffering import placeholder
 from vgd_kernel.services.contexts.encoding import encode
 from vgd_kernel.services.contexts.persistence import read_saved
-from vgd_kernel.services.parcels import Packer, Unpacker, join
+from vgd_kernel.services.message_serialization import Packer, Unpacker, join
 
 _MARK = ":parcel"
 

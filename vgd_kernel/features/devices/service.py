@@ -12,12 +12,12 @@ from collections.abc import Callable, Collection, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.control.machine_events import Relabeled, Retire
+from vgd_kernel.features.deployments.control.placement_events import Relabeled, Retire
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.devices.record import REMEDY, DeviceRecord, is_standalone, shares_identity
 from vgd_kernel.model.errors import PeerError, PlatformError, VgdError, WorkerLostError
 from vgd_kernel.services.cluster.card import RESTART, WORKER_LOG, WorkerCard

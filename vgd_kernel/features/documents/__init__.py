@@ -8,7 +8,7 @@ session as untrusted; after that, an agent's tool that changes something needs a
 - `reading`: files and web pages as text, starting at `reading.reader`. The encoding is guessed
   by `vgd_kernel.system.encodings`, as for *read table*.
 - `vectors`: the store (`vectors.store`), search by vector (`vectors.nearest`) and by words
-  (`vectors.words`), and the local embedding and reranking models (`vectors.encoders`).
+  (`vectors.keyword_search`), and the local embedding and reranking models (`vectors.encoders`).
 - `attachments`: reads a document that is attached to a chat.
 - `notebook`: the same store as a Python object.
 """

@@ -16,7 +16,7 @@ from vgd_kernel.features.edge.outbox import Outbox, held_up
 from vgd_kernel.model.distribution.placement import MAX_REPLICAS
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.services.parcels import PORTABLE, Packer, Unpacker, join
+from vgd_kernel.services.message_serialization import PORTABLE, Packer, Unpacker, join
 from vgd_kernel.system.sqlite import Database
 
 MAX_BYTES = 64 << 20

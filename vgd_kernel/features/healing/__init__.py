@@ -9,9 +9,9 @@ knowledge of what has helped. Remedies can open the circuit breaker that all out
 - Monitor: `monitor` collects the `readings` of a round.
 - Analyze: `analysis`, `error_rates` and `causes` find symptoms; `outlook` adds those that
   `forecasts` predict.
-- Plan: `machine` decides what to do and whether it helped (pure), `steps` makes remedies concrete,
-  and `guards` limits what happens without approval. `losses` declares what each remedy destroys,
-  from the facts that `assessment` gathers; a step with a loss is only proposed.
+- Plan: `state_machine` decides what to do and whether it helped (pure), `steps` makes remedies
+  concrete, and `guards` limits what happens without approval. `losses` declares what each remedy
+  destroys, from the facts that `assessment` gathers; a step with a loss is only proposed.
 - Execute: `remedies` applies and undoes them. `reporter` reports incidents to logs and alerts.
 - Inside a run on a worker: `questions` answers the loop and applies remedies, `inventory` lists the
   run's data, and `failures` holds failed messages until `dead_letters` has stored them.

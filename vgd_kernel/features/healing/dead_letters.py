@@ -10,8 +10,8 @@ from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
 
+from vgd_kernel.engine.state.acknowledgements import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.change_tracker import LOGS, Key
-from vgd_kernel.engine.state.custody import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
 from vgd_kernel.features.deployments.table_chunks import read_state
 from vgd_kernel.features.healing.incidents import Json

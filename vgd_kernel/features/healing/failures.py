@@ -61,7 +61,7 @@ class Failures:
         msg: Message | None,
         is_caught: bool,
     ) -> None:
-        """Record an error; see `vgd_kernel.engine.reporting.reports.OnError`."""
+        """Record an error; see `vgd_kernel.engine.reporting.event_dispatch.OnError`."""
         if msg is None:
             return
         self._all[author] += 1

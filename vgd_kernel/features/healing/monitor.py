@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError
-from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.features.healing.analysis import FULL
 from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.readings import (

@@ -10,7 +10,7 @@ from vgd_kernel.features.healing.failures import Failures
 from vgd_kernel.features.healing.inventory import take_inventory
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime import circuits
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.inspection import Ask, Inspection
 
 MAX_CIRCUITS = 50
@@ -72,12 +72,12 @@ class RunRepairs:
         if self._run().plan_of(node) is None:
             return False
         try:
-            value = exact.read(msg)
+            value = typed_json.read(msg)
         except (KeyError, ValueError, TypeError, AttributeError, ImportError, EOFError) as error:
             value = error
         if not isinstance(value, dict):
             raise FlowError(
-                f'Cannot read the message {value!r:.200}. Send an object whose "{exact.MARK}" '
+                f'Cannot read the message {value!r:.200}. Send an object whose "{typed_json.MARK}" '
                 "parts are unchanged."
             )
         self._run().send(node, value)

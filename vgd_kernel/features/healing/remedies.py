@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from typing import TYPE_CHECKING, assert_never
 
-from vgd_kernel.features.deployments.control.machine_events import Drain, Restart
+from vgd_kernel.features.deployments.control.placement_events import Drain, Restart
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.healing.incidents import Action, Json

@@ -1,7 +1,7 @@
 """The healing service: drives the `Healer` state machine, and handles requests from users.
 
 Each snapshot of the metrics is one round of MAPE-K: `monitor` reads, `analysis` and `outlook` find
-symptoms, `machine` and `guards` plan, `remedies` execute, and the stored incidents are the
+symptoms, `state_machine` and `guards` plan, `remedies` execute, and the stored incidents are the
 knowledge.
 """
 
@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.errors import DeploymentStateError, UnknownDeploymentError
-from vgd_kernel.features.healing import machine, steps
+from vgd_kernel.features.healing import state_machine, steps
 from vgd_kernel.features.healing.analysis import Analysis
 from vgd_kernel.features.healing.assessment import Assessment
 from vgd_kernel.features.healing.dead_letters import DeadLetterQueues
@@ -80,7 +80,7 @@ class Healing:
         self._clock = clock
         self._monitor = Monitor(deployments, max_workers=max_workers, clock=clock)
         self._analysis = Analysis()
-        self._healer = machine.Healer(settings)
+        self._healer = state_machine.Healer(settings)
         self.quarantine = DeadLetterQueues(deployments, tables, states)
         self._remedies = Remedies(deployments, self.quarantine)
         self._reporter = IncidentReporter(deployments, alerts, self.quarantine, clock)
@@ -122,7 +122,7 @@ class Healing:
         await self._look_ahead(snapshot)
         add_predictions(findings, self._outlook, seen)
         await Assessment(self._deployments, self._states, seen).complete(findings)
-        self._post(machine.Round(findings, snapshot.time_s, snapshot.elapsed_s))
+        self._post(state_machine.Round(findings, snapshot.time_s, snapshot.elapsed_s))
         await self._save()
         await self._collect_dead_letters(snapshot)
 
@@ -158,11 +158,11 @@ class Healing:
         if not self.quarantine.counts.keys() <= self._deployments.controller.machine.items.keys():
             await self.quarantine.count()  # a deployment was removed, and its list with it
 
-    def _post(self, event: machine.Event) -> list[tuple[Action, asyncio.Task[None]]]:
+    def _post(self, event: state_machine.Event) -> list[tuple[Action, asyncio.Task[None]]]:
         """Pass an event to the healer; return the actions that it started."""
         begun = []
         for effect in self._healer.handle(event):
-            if isinstance(effect, machine.Changed):
+            if isinstance(effect, state_machine.Changed):
                 self._unsaved[effect.incident.id] = effect.incident
                 self._reporter.report(effect.incident, effect.note)
             else:
@@ -179,7 +179,7 @@ class Healing:
             failure = str(error) or type(error).__name__
             if not isinstance(error, VgdError):
                 logger.exception("The remedy %s failed", action.step.remedy)
-        self._post(machine.Finished(action.id, self._clock(), undo, failure))
+        self._post(state_machine.Finished(action.id, self._clock(), undo, failure))
         await self._save()
 
     async def _save(self) -> None:
@@ -190,7 +190,7 @@ class Healing:
             rows = [incident.to_row() for incident in unsaved.values()]
             try:
                 await asyncio.to_thread(
-                    self._tables.put_incidents, rows, most=machine.MAX_INCIDENTS
+                    self._tables.put_incidents, rows, most=state_machine.MAX_INCIDENTS
                 )
             except sqlite3.Error as error:
                 logger.warning("Cannot store incidents: %s", error)
@@ -234,9 +234,9 @@ class Healing:
             step, await Assessment(self._deployments, self._states, seen).facts(flow, step)
         )
         if dry_run:
-            action = Action("", step, machine.asked_by(by), "rehearsed", self._clock(), by)
+            action = Action("", step, state_machine.asked_by(by), "rehearsed", self._clock(), by)
             return action.to_json(is_open=False)
-        return await self._await(machine.Request(Subject(flow), step, by, self._clock()))
+        return await self._await(state_machine.Request(Subject(flow), step, by, self._clock()))
 
     async def _observe(self, flow: str) -> Observation:
         monitor = Monitor(self._deployments, max_workers=0)  # the loop's counts are left alone
@@ -252,9 +252,9 @@ class Healing:
             DeploymentStateError: It is not pending, or its incident is over.
         """
         self._require_action(id, "can_apply", "a pending action of an open incident")
-        return await self._await(machine.Apply(id, by, self._clock()))
+        return await self._await(state_machine.Apply(id, by, self._clock()))
 
-    async def _await(self, event: machine.Event) -> Json:
+    async def _await(self, event: state_machine.Event) -> Json:
         ((action, task),) = self._post(event)
         await asyncio.shield(task)
         return action.to_json(is_open=False)
@@ -275,7 +275,7 @@ class Healing:
                 facts = await assessment.facts(flow, action.step)
                 losses = losses_of(action.step, facts, is_undo=True)
                 await self._remedies.undo(flow, action, by)
-            self._post(machine.Undone(id, by, self._clock(), losses))
+            self._post(state_machine.Undone(id, by, self._clock(), losses))
         await self._save()
         return action.to_json(is_open=False)
 

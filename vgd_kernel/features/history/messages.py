@@ -12,7 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, value_names
 from vgd_kernel.features.jobs.run_history.values import HistoryError

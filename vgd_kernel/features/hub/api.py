@@ -12,7 +12,7 @@ from urllib.parse import quote
 
 import httpx
 
-from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
+from vgd_kernel.features.hub.spaces.permissions import ROLE_GROUPS
 from vgd_kernel.model.errors import PlatformError
 
 ANSWER_S = 60.0

@@ -18,7 +18,7 @@ import msgspec
 from msgspec.structs import replace
 
 from vgd_kernel.features.deployments.replicas import deployment_of
-from vgd_kernel.features.deployments.uplink.pace import STANDARD
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import STANDARD
 from vgd_kernel.features.mesh.builder import Report, SnapshotBuilder
 from vgd_kernel.features.mesh.history import History
 from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot, PlacedPart, changes

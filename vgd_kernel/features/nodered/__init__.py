@@ -5,8 +5,9 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 
 - `flows_file`: assembles the parts.
 - `runtime`: the flows and their run (`runtime.runtime`), Node-RED's user directory
-  (`runtime.files`), and the encrypted credentials file (`runtime.vault`).
-- `admin`: the API. `admin.table` lists the routes, and `admin.access` checks tokens and passwords.
+  (`runtime.files`), and the encrypted credentials file (`runtime.credential_store`).
+- `admin`: the API. `admin.route_table` lists the routes, and `admin.access` checks tokens and
+  passwords.
 - `editor`: the canvas as a page below the admin root.
 - `processes`: distributes tabs over child processes, and presents the result as one run.
 - `cli.serve`: the command. `cli.share_process`: the entry point of a child process.

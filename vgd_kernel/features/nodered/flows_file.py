@@ -67,7 +67,7 @@ async def open_runtime(
     from vgd_kernel.features.nodered.admin.package_routes import resources
     from vgd_kernel.features.nodered.runtime import FlowsLock, Runtime, Vault
     from vgd_kernel.features.nodered.settings_js.contexts import adopt_state
-    from vgd_kernel.features.nodered.settings_js.port import PortSettings
+    from vgd_kernel.features.nodered.settings_js.http_middleware import PortSettings
 
     js = js or SettingsJs()
     for_nodejs = user_settings(js, settings)
@@ -156,7 +156,7 @@ def _process_pool(
     """Return the multiprocess runner, or None if all tabs run in this process."""
     if settings[ServeSettings].processes == 1:
         return None
-    from vgd_kernel.features.nodered.processes.spread import Processes, child_count
+    from vgd_kernel.features.nodered.processes.multiprocess_run import Processes, child_count
 
     count = child_count(settings[ServeSettings].processes, stores.backends)
     tables = settings.model_dump(

@@ -58,7 +58,7 @@ def load(content: bytes, recipe: Recipe, features: tuple[str, ...] = ()) -> Load
 
                 return FunctionModel(content, recipe)
             case "huggingface":
-                from vgd_kernel.features.serving.hub_model import HubModel
+                from vgd_kernel.features.serving.huggingface_model import HubModel
 
                 return HubModel(content)
 

@@ -43,7 +43,7 @@ def read_source(source: str) -> tuple[bytes, Kind]:
         raise FlowError(f"{source} is an MLflow model. Use: vgd model import {source}")
     if path.is_dir() or (is_name and not path.exists()):
         with needing("vectors"):
-            from vgd_kernel.features.serving.hub_model import archive_of
+            from vgd_kernel.features.serving.huggingface_model import archive_of
 
             return archive_of(source), "huggingface"
     content = read_file(path)

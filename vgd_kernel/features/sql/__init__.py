@@ -5,7 +5,7 @@ only when a database needs it.
 
 - `model`: database settings and protocols, and which databases a sandbox policy allows.
 - `service`: opens a database, on its own thread (`threaded`) or in a sandbox (`confined`).
-- `session`: transactions and limits. `sqlite`, `duck`, `remote`: the drivers.
+- `session`: transactions and limits. `sqlite`, `duckdb_driver`, `remote`: the drivers.
 - `postgres_parameters`: lets PostgreSQL infer the types of parameters.
 - `statements`: splits SQL, binds placeholders and analyzes column usage.
 - `incoming`: the tables of a message. `results`: converts result rows for messages.

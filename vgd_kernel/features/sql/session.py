@@ -152,7 +152,7 @@ class Session:
 
             return SqliteDriver(self.database, self.functions, self._is_late)
         if self.database.engine == "duckdb":
-            from vgd_kernel.features.sql.duck import DuckDriver
+            from vgd_kernel.features.sql.duckdb_driver import DuckDriver
 
             return DuckDriver(self.database, self.functions, self._is_late)
         from vgd_kernel.features.sql.remote import ServerDriver

@@ -10,7 +10,7 @@ from typing import Annotated, Any
 
 from pydantic import Base64Bytes, BaseModel, ConfigDict, Field
 
-from vgd_kernel.features.deployments.control.machine_events import Restart
+from vgd_kernel.features.deployments.control.placement_events import Restart
 from vgd_kernel.features.deployments.errors import UnknownWorkerError
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.rollouts.waves import SHARES, Waves

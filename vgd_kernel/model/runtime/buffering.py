@@ -14,7 +14,7 @@ _UNSAVED = ":unsaved"
 
 
 class Deliveries(Protocol):
-    """The interface of `vgd_kernel.engine.state.custody` for nodes.
+    """The interface of `vgd_kernel.engine.state.acknowledgements` for nodes.
 
     Attributes:
         is_available: The run is a deployment's, whose sources can wait for acknowledgements.

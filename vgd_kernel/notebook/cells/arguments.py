@@ -11,9 +11,14 @@ from itertools import zip_longest
 from typing import Any, NamedTuple
 
 from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.notebook.cells.argument_values import (
+    EVALUATION_ERRORS,
+    Values,
+    is_same_value,
+    operands,
+)
 from vgd_kernel.notebook.cells.recorder import UNKNOWN
 from vgd_kernel.notebook.cells.text import CellText, Edit
-from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_same_value, operands
 
 Argument = ast.expr | ast.keyword
 

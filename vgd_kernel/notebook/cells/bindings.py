@@ -16,15 +16,15 @@ from typing import Any, NamedTuple
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.cells import variables
+from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values, is_builder_name
 from vgd_kernel.notebook.cells.arguments import Argument, value_of
+from vgd_kernel.notebook.cells.call_locations import end_of, is_functions_cell
 from vgd_kernel.notebook.cells.cell_names import names_in
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.fields import keys_of, signature_of_step, written_arguments
-from vgd_kernel.notebook.cells.reading import end_of, is_functions_cell
 from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, read_names
-from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values, is_builder_name
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
 NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})

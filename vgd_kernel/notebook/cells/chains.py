@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from vgd_kernel.model.builder.symbols import call_code
-from vgd_kernel.notebook.cells.reading import receiver_of
+from vgd_kernel.notebook.cells.call_locations import receiver_of
 from vgd_kernel.notebook.cells.text import CellText, Edit
 
 WIDTH = 88

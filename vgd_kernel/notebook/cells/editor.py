@@ -16,6 +16,7 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
+from vgd_kernel.notebook.cells.argument_values import Values, helper, module_of
 from vgd_kernel.notebook.cells.arguments import Arguments
 from vgd_kernel.notebook.cells.comparison import (
     Difference,
@@ -26,7 +27,6 @@ from vgd_kernel.notebook.cells.comparison import (
 )
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, Statement, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
-from vgd_kernel.notebook.cells.values import Values, helper, module_of
 from vgd_kernel.notebook.node_ref import NodeRef
 
 WIRES = ("wire", "unwire")

@@ -18,13 +18,13 @@ from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.revisions.difference import MISSING, same
 from vgd_kernel.notebook.cells import chains, variables
+from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values
 from vgd_kernel.notebook.cells.arguments import Argument, Arguments, value_of
 from vgd_kernel.notebook.cells.comparison import Difference, written_fields
 from vgd_kernel.notebook.cells.editor import WIRES, Editor, edited
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
-from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, Values
 
 SETTERS = ("configure", "set", "update", "move")
 

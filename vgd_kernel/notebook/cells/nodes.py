@@ -15,6 +15,8 @@ from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, att
 from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
+from vgd_kernel.notebook.cells.argument_values import module_of
+from vgd_kernel.notebook.cells.call_locations import receiver_of
 from vgd_kernel.notebook.cells.comparison import (
     Difference,
     is_config,
@@ -31,11 +33,9 @@ from vgd_kernel.notebook.cells.fields import (
     references_in,
     signature_for,
 )
-from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Statement
 from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
-from vgd_kernel.notebook.cells.values import module_of
 from vgd_kernel.notebook.cells.wires import source_code, step_that_wires
 
 Namer = Callable[[str, int], str]

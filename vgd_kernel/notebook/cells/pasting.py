@@ -8,6 +8,7 @@ from functools import cache
 from typing import Any
 
 from vgd_kernel.notebook.cells import variables
+from vgd_kernel.notebook.cells.argument_values import Values
 from vgd_kernel.notebook.cells.arguments import Arguments
 from vgd_kernel.notebook.cells.bindings import NO_SETTINGS, expressions_of
 from vgd_kernel.notebook.cells.cell_names import names_in
@@ -15,7 +16,6 @@ from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.fields import written_arguments
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Step
 from vgd_kernel.notebook.cells.text import read_names
-from vgd_kernel.notebook.cells.values import Values
 
 Versions = Sequence[tuple[Draft, Collection[Mapping[str, Any]]]]
 """The code and its entries, newest first, because the original may have been cut."""

@@ -29,6 +29,7 @@ from vgd_kernel.notebook.cells.bindings import (
     confirm_overrides,
     with_variables_resolved,
 )
+from vgd_kernel.notebook.cells.call_locations import read_cell
 from vgd_kernel.notebook.cells.chains import variable_of
 from vgd_kernel.notebook.cells.comparison import (
     Renaming,
@@ -41,7 +42,6 @@ from vgd_kernel.notebook.cells.editor import ChoiceNeeded as ChoiceNeeded
 from vgd_kernel.notebook.cells.editor import Editor
 from vgd_kernel.notebook.cells.editor import EditRefused as EditRefused
 from vgd_kernel.notebook.cells.pasting import keep_variables
-from vgd_kernel.notebook.cells.reading import read_cell
 from vgd_kernel.notebook.cells.recorder import Call, Execution, Recorder
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, other_cell

@@ -19,6 +19,13 @@ from vgd_kernel.model.builder.signatures import OPTIONS
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
+from vgd_kernel.notebook.cells.argument_values import (
+    EVALUATION_ERRORS,
+    ComputedError,
+    Values,
+    key_of,
+)
+from vgd_kernel.notebook.cells.call_locations import receiver_of
 from vgd_kernel.notebook.cells.comparison import (
     Renaming,
     Wire,
@@ -27,10 +34,8 @@ from vgd_kernel.notebook.cells.comparison import (
     settings,
     written_fields,
 )
-from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, Data, fields_of
 from vgd_kernel.notebook.cells.text import CellText
-from vgd_kernel.notebook.cells.values import EVALUATION_ERRORS, ComputedError, Values, key_of
 from vgd_kernel.notebook.node_methods import add_node, signature_in
 from vgd_kernel.notebook.node_ref import Gathered, NodeLike, NodeRef
 

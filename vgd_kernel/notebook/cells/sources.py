@@ -17,9 +17,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
 from vgd_kernel.notebook.cell_flow import flow_of_cell
 from vgd_kernel.notebook.cells import wires
+from vgd_kernel.notebook.cells.call_locations import is_functions_cell
 from vgd_kernel.notebook.cells.comparison import PLACES, wires_in
 from vgd_kernel.notebook.cells.editor import ANYTHING, Editor, EditRefused
-from vgd_kernel.notebook.cells.reading import is_functions_cell
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Step, scratch_flow
 from vgd_kernel.notebook.cells.text import CellText, Edit

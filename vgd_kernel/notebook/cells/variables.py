@@ -12,18 +12,18 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.notebook.cells.arguments import Loss
-from vgd_kernel.notebook.cells.editor import Editor, edited
-from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, fields_of, function_for
-from vgd_kernel.notebook.cells.replay import Replay, Statement, Step
-from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
-from vgd_kernel.notebook.cells.values import (
+from vgd_kernel.notebook.cells.argument_values import (
     EVALUATION_ERRORS,
     Values,
     is_builder_name,
     is_same_value,
     key_of,
 )
+from vgd_kernel.notebook.cells.arguments import Loss
+from vgd_kernel.notebook.cells.editor import Editor, edited
+from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, fields_of, function_for
+from vgd_kernel.notebook.cells.replay import Replay, Statement, Step
+from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
 from vgd_kernel.notebook.node_ref import code_of_definition
 
 

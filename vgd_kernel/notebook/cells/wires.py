@@ -11,15 +11,15 @@ from typing import Any
 
 from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
+from vgd_kernel.notebook.cells.argument_values import Values
 from vgd_kernel.notebook.cells.arguments import Arguments, value_of
+from vgd_kernel.notebook.cells.call_locations import receiver_of
 from vgd_kernel.notebook.cells.comparison import Difference, Wire
 from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, live_wires
 from vgd_kernel.notebook.cells.fields import drop_call, setters_of
-from vgd_kernel.notebook.cells.reading import receiver_of
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
-from vgd_kernel.notebook.cells.values import Values
 
 
 def step_that_wires(replay: Replay, wire: Wire, *, removed: bool = False) -> Step | None:

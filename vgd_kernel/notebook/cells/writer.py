@@ -24,6 +24,7 @@ from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains, wires
+from vgd_kernel.notebook.cells.argument_values import module_of
 from vgd_kernel.notebook.cells.comparison import Wire, settings, wires_in
 from vgd_kernel.notebook.cells.editor import Editor, EditRefused, edited, live_wires, variable_stem
 from vgd_kernel.notebook.cells.fields import signature_for, write_fields
@@ -31,7 +32,6 @@ from vgd_kernel.notebook.cells.nodes import NodeWriter
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Statement, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, Edit
-from vgd_kernel.notebook.cells.values import module_of
 from vgd_kernel.notebook.node_ref import NodeRef
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from vgd_kernel.notebook.drawn.edits import count
 from vgd_kernel.services.inspection import Ask
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.drawn.tracker import EditTracker
+    from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
     from vgd_kernel.notebook.flow import Flow
 
 

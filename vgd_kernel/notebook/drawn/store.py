@@ -51,7 +51,7 @@ from vgd_kernel.notebook.front_ends import NOT_SAVED
 from vgd_kernel.notebook.output import saved_output
 
 if TYPE_CHECKING:
-    from vgd_kernel.notebook.drawn.tracker import EditTracker
+    from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
 
 
 logger = logging.getLogger(__name__)

@@ -24,8 +24,8 @@ from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.code_analysis import python_paths
 from vgd_kernel.model.python.environment import Installation
+from vgd_kernel.model.runtime.batch_handler import Pipeline, Ticket
 from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.runtime.pipeline import Pipeline, Ticket
 from vgd_kernel.model.security.confinement import NodeCode, Policy, SandboxError
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.security.redaction import redact

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.services.parcels import PORTABLE, Borrow, Lend, Packer, Unpacker
+from vgd_kernel.services.message_serialization import PORTABLE, Borrow, Lend, Packer, Unpacker
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow
 
 HEAD = struct.Struct("<BII")

@@ -19,7 +19,7 @@ from zoneinfo import ZoneInfo
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.services import lossless
 from vgd_kernel.services.confinement.frames import Codec
-from vgd_kernel.services.parcels import Packer, Unpacker
+from vgd_kernel.services.message_serialization import Packer, Unpacker
 
 _OBJECT, _SCALAR, _MAPPING, _DEFAULTS, _TABLE = range(60, 65)
 

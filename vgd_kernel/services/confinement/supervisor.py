@@ -16,7 +16,7 @@ from weakref import WeakValueDictionary
 
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.runtime.pipeline import Ticket
+from vgd_kernel.model.runtime.batch_handler import Ticket
 from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.services.confinement import frames
 from vgd_kernel.services.confinement.connection import Answers, FrameReader, SocketWriter, connect

@@ -2,8 +2,8 @@
 
 A killed process loses what changed since the last write; a run that stops loses nothing.
 In a run whose sources expect acknowledgements, each write is a checkpoint, and sources are
-acknowledged after it (`vgd_kernel.engine.state.custody`). A deployment writes sooner while its
-nodes hold messages.
+acknowledged after it (`vgd_kernel.engine.state.acknowledgements`). A deployment writes sooner while
+its nodes hold messages.
 """
 
 import asyncio
@@ -17,6 +17,7 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.change_tracker import (
     MAX_BYTES,
     ChangeTracker,
@@ -26,7 +27,6 @@ from vgd_kernel.engine.state.change_tracker import (
 )
 from vgd_kernel.engine.state.context_store import CommittedStore
 from vgd_kernel.engine.state.contexts import Contexts
-from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context

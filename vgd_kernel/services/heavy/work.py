@@ -1,4 +1,4 @@
-"""Calls a node's function in another process or on Dask, and prepares its messages for the trip.
+"""Runs a node's function in a subprocess or on a Dask worker, and makes its messages picklable.
 
 An open HTTP request cannot be pickled, so it stays here and is put back into the result.
 """

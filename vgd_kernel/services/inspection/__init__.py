@@ -5,7 +5,7 @@ A request is called a *question* (`questions`), and `inspection` assembles those
 `node_data` serves the data panel from it.
 """
 
-from vgd_kernel.services.inspection.editing import choice_questions, editor_questions
+from vgd_kernel.services.inspection.editor_requests import choice_questions, editor_questions
 from vgd_kernel.services.inspection.inspection import Inspection, read_only_questions
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly, describe
 

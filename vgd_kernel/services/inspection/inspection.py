@@ -14,11 +14,11 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
 from vgd_kernel.services.inspection.node_data import DataQuestions
-from vgd_kernel.services.inspection.peeking import peek_questions
+from vgd_kernel.services.inspection.pin_requests import peek_questions
 from vgd_kernel.services.inspection.questions import Questions, ReadOnly
 from vgd_kernel.services.inspection.recordings import Recordings
 from vgd_kernel.services.inspection.retention import Retention
-from vgd_kernel.services.inspection.running import (
+from vgd_kernel.services.inspection.run_requests import (
     context_questions,
     listening_questions,
     offer_questions,
@@ -26,7 +26,7 @@ from vgd_kernel.services.inspection.running import (
     run_questions,
     trace_questions,
 )
-from vgd_kernel.services.inspection.values import value_questions
+from vgd_kernel.services.inspection.value_requests import value_questions
 
 
 class Inspection:

@@ -33,7 +33,7 @@ from vgd_kernel.model.values.deferred import Deferred, computed
 from vgd_kernel.model.values.preview import picture_type, preview
 from vgd_kernel.model.values.row_numbers import Jumps, jumps_of
 from vgd_kernel.model.values.serialize import MARK, to_jsonable
-from vgd_kernel.services.inspection import values
+from vgd_kernel.services.inspection import value_requests
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
 
@@ -246,16 +246,16 @@ class DataQuestions:
         return part_at(_visible(self.find(node, ref).msg), path)
 
     def _get(self, node: str, ref: str, path: Path = (), start: int = 0, count: int = 100) -> Any:
-        return values.page(self._part(node, ref, path), start, count, exact=True)
+        return value_requests.page(self._part(node, ref, path), start, count, exact=True)
 
     async def _text(self, node: str, ref: str, path: Path = ()) -> str:
         msg = _visible(self.find(node, ref).msg)
         if not path or path[0] == "payload":
             msg = await asyncio.to_thread(computed, msg)
-        return await asyncio.to_thread(values.whole_text, part_at(msg, path))
+        return await asyncio.to_thread(value_requests.whole_text, part_at(msg, path))
 
     def _bundle(self, node: str, ref: str, path: Path = ()) -> dict[str, Any]:
-        return values.bundle(self._part(node, ref, path))
+        return value_requests.bundle(self._part(node, ref, path))
 
     def _display(self, node: str) -> Any:
         return to_jsonable((self._source.node_data(node) or NodeData()).display)
@@ -327,4 +327,4 @@ def is_page(msg: Message) -> bool:
 def _is_image(value: Any) -> bool:
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bool(picture_type(bytes(value[:16])))
-    return values.is_figure(value) or hasattr(value, "_repr_png_")
+    return value_requests.is_figure(value) or hasattr(value, "_repr_png_")

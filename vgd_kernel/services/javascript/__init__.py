@@ -5,9 +5,10 @@ run; js-yaml, sax and moment have another. A function that uses a module runs th
 restricted Node.js process (`vgd_kernel.services.nodejs.functions`). Without Node.js, `modules`
 provides the common modules in the isolate.
 
-- `mini_racer`: creates isolates. `direct` and `posted`: the two ways to call one (`v8`).
+- `mini_racer`: creates isolates. `direct` and `portable_isolate`: the two ways to call one (`v8`).
 - `watchdog`: terminates direct calls that exceed their time or memory limit.
-- ``posted.js`` and ``realms.js``: emulate for `posted` what only the C++ interface has.
+- ``portable_isolate.js`` and ``realms.js``: emulate for `portable_isolate` what only the C++
+  interface has.
 """
 
 from vgd_kernel.services.javascript.mini_racer import MiniRacerFactory

@@ -1,4 +1,4 @@
-"""The interface and bootstrap script shared by the two V8 backends, `direct` and `posted`.
+"""The interface and bootstrap script of the two V8 backends, `direct` and `portable_isolate`.
 
 It also builds the errors for a missing mini-racer and for too little address space.
 """

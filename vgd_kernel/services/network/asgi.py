@@ -24,7 +24,6 @@ from vgd_kernel.model.net.http import (
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.bodies import LIMIT_BYTES, UPLOAD_LIMIT_BYTES, is_parsed, read_body
-from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.layers import NEXT, Layer, as_prefix, chain, is_below
 from vgd_kernel.services.network.requests import BODY_METHODS, describe, read_headers
@@ -35,6 +34,7 @@ from vgd_kernel.services.network.responses import (
     send_answer,
     wait_for_disconnect,
 )
+from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.services.network.routes import (
     Match,
     UndecodableError,

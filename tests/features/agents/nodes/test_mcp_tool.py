@@ -23,7 +23,7 @@ from waiting import wait_until
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import installed
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.services.inspection.editing import choice_questions
+from vgd_kernel.services.inspection.editor_requests import choice_questions
 
 HERE = Path(__file__).parent
 EVERYTHING = HERE.parents[3] / "node_modules/@modelcontextprotocol/server-everything/dist/index.js"

@@ -14,7 +14,7 @@ from model_server import Call, ModelServer, Say, text_of
 from pydantic import BaseModel, Field
 
 from vgd_kernel import Flow
-from vgd_kernel.features.agents.offering.answers import answer_of
+from vgd_kernel.features.agents.offering.responses import answer_of
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model.errors import CallError, FlowError

@@ -35,8 +35,8 @@ from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
-from vgd_kernel.services.network.front import Front
 from vgd_kernel.services.network.port_holders import PortHolders
+from vgd_kernel.services.network.webhook_forwarding import Front
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing.nodered.fixtures import make_certificate
 

@@ -7,11 +7,11 @@ import pytest
 from operations.judging import FAULTS, SHAPES, is_stopped, simulate
 
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
-from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal
 from vgd_kernel.features.deployments.rollouts.judge import Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.rollouts.state import Observation, RolloutState
+from vgd_kernel.features.deployments.rollouts.terminal_nodes import End, ends_of
 
 
 @pytest.mark.parametrize("strategy", ["canary", "judged", "ab"])

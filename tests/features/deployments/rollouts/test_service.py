@@ -8,8 +8,8 @@ from deployment_site import DeploymentSite
 from operations.numbered import account, handled, numbered_flow
 from waiting import until
 
+from vgd_kernel.engine.state.acknowledgements import PENDING
 from vgd_kernel.engine.state.change_tracker import LOGS
-from vgd_kernel.engine.state.custody import PENDING
 from vgd_kernel.features.deployments import probe
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts import behavior

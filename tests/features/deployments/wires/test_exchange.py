@@ -15,8 +15,8 @@ from vgd_kernel.features.deployments.wires import TO_ALL, Peer, link, receiver, 
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
-from vgd_kernel.services import parcels
-from vgd_kernel.services.parcels import size
+from vgd_kernel.services import message_serialization
+from vgd_kernel.services.message_serialization import size
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 
@@ -341,7 +341,9 @@ async def test_a_table_comes_as_arrow_to_who_knows_it_and_as_columns_to_others(
     a, b, c = exchanges(), exchanges(), exchanges()
     table = pd.DataFrame({"n": np.arange(5000), "text": ["ü"] * 5000})
     streams = []
-    monkeypatch.setattr(parcels, "size", lambda parcels: streams.append(parcels) or size(parcels))
+    monkeypatch.setattr(
+        message_serialization, "size", lambda parcels: streams.append(parcels) or size(parcels)
+    )
     knowing, other = sink(at_once=False), sink()
     b.receive("w", knowing)
     monkeypatch.setattr(receiver, "knows_arrow", lambda: False)

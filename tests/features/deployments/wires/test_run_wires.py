@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.dead_letters import completed, dead_letter
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
@@ -329,4 +329,4 @@ async def test_a_table_for_a_worker_without_pandas_does_not_take_its_batch_along
     assert not completed(letter)["is_whole"]
     monkeypatch.undo()  # the server has pandas
     assert completed(letter)["is_whole"]
-    assert exact.read(completed(letter)["msg"])["payload"]["table"].equals(table)
+    assert typed_json.read(completed(letter)["msg"])["payload"]["table"].equals(table)

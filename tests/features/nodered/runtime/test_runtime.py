@@ -10,8 +10,8 @@ import pytest
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles, Vault
+from vgd_kernel.features.nodered.runtime.credential_store import CredentialsError
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.features.nodered.runtime.vault import CredentialsError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.telemetry.events import Event, StatusChanged

@@ -19,7 +19,7 @@ from typed_tables import changed_columns, typed_table
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.engine.state.custody import Custody
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.features.jobs.run_history.retry import _is_data_error
 from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.sql import sqlite

@@ -22,13 +22,13 @@ from vgd_kernel import Flow
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.nodes._planning import Planner
-from vgd_kernel.features.tables.plan import planner, process, sinks, sources, table, work
-from vgd_kernel.features.tables.plan.work import cgroup_limit_bytes
+from vgd_kernel.features.tables.plan import planner, process, query_resources, sinks, sources, table
+from vgd_kernel.features.tables.plan.query_resources import cgroup_limit_bytes
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection.node_data import DataQuestions
-from vgd_kernel.services.inspection.peeking import peek_questions
+from vgd_kernel.services.inspection.pin_requests import peek_questions
 from vgd_kernel.services.pins import read_pin
 
 pytestmark = pytest.mark.integration
@@ -381,7 +381,7 @@ def test_files_that_were_added_after_the_scan_are_left_out():
 
 def test_a_query_removes_only_abandoned_temporary_files(monkeypatch, tmp_path):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    with work.scratch_folder() as used:
+    with query_resources.scratch_folder() as used:
         (abandoned := Path(f"{used}2")).mkdir()
         for folder in (used, abandoned):
             (folder / "0.arrow").touch()

@@ -17,8 +17,8 @@ from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.plan import delimited, lowering
 from vgd_kernel.features.tables.plan.delimited import RegularShapes, distinct_shapes
 from vgd_kernel.features.tables.plan.files import NotScannedError
+from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.features.tables.plan.sources import plan_source
-from vgd_kernel.features.tables.plan.work import Work
 from vgd_kernel.features.tables.settings import TableSettings
 
 pytestmark = pytest.mark.integration

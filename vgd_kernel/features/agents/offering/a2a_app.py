@@ -35,10 +35,10 @@ from vgd_kernel.features.agents.offering.a2a_formats import (
 )
 from vgd_kernel.features.agents.offering.a2a_push import Pusher, PushGuard
 from vgd_kernel.features.agents.offering.a2a_tasks import ARTIFACT, ENDS, RESTS, TaskEntry, Tasks
-from vgd_kernel.features.agents.offering.answers import answer_from
+from vgd_kernel.features.agents.offering.access_control import RefusalError
 from vgd_kernel.features.agents.offering.calls import BASE, CALLER, CARD, STRICT_CARD, Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry
-from vgd_kernel.features.agents.offering.gate import RefusalError
+from vgd_kernel.features.agents.offering.responses import answer_from
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.model.telemetry.tracing import TraceContext

@@ -17,8 +17,8 @@ from google.protobuf.json_format import MessageToDict, ParseDict, ParseError
 from google.protobuf.struct_pb2 import Value
 
 from vgd_kernel.features.agents.calling.a2a_task import restore_integers
-from vgd_kernel.features.agents.offering.answers import Answer, arguments_from
 from vgd_kernel.features.agents.offering.catalogue import Entry
+from vgd_kernel.features.agents.offering.responses import Answer, arguments_from
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import NOTE, SOURCES
 

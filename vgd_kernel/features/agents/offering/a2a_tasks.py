@@ -25,8 +25,8 @@ from vgd_kernel.features.agents.offering.a2a_formats import (
     parts_of,
 )
 from vgd_kernel.features.agents.offering.a2a_push import Pusher
-from vgd_kernel.features.agents.offering.answers import Answer
 from vgd_kernel.features.agents.offering.calls import TURN, IncomingCall, Offering
+from vgd_kernel.features.agents.offering.responses import Answer
 from vgd_kernel.features.agents.offers import PROGRESS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX

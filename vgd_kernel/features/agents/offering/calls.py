@@ -19,18 +19,23 @@ from itertools import chain
 from typing import Any, Protocol
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.answers import Answer, answer_of, check_size, is_for_caller
+from vgd_kernel.features.agents.offering.access_control import ANONYMOUS, RefusalError
 from vgd_kernel.features.agents.offering.catalogue import Catalogue, Entry
-from vgd_kernel.features.agents.offering.gate import ANONYMOUS, RefusalError
+from vgd_kernel.features.agents.offering.responses import (
+    Answer,
+    answer_of,
+    check_size,
+    is_for_caller,
+)
 from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSettings
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
-from vgd_kernel.model.llm.accounts import Account, accounts
 from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
 from vgd_kernel.model.llm.sessions import MAX_EXCHANGES, Sessions
 from vgd_kernel.model.llm.streaming import END, TEXT, Piece, piece_of
 from vgd_kernel.model.llm.tools import ArgumentError, ExtraResults, Tool
+from vgd_kernel.model.llm.usage_accounting import Account, accounts
 from vgd_kernel.model.message import Message, clone_value
 from vgd_kernel.model.runtime.platform_context import observer_context, platform
 from vgd_kernel.model.telemetry.tracing import TraceContext

@@ -13,10 +13,10 @@ from starlette.responses import JSONResponse, Response, StreamingResponse
 from starlette.routing import Route
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.answers import Answer, answer_from
+from vgd_kernel.features.agents.offering.access_control import RefusalError
 from vgd_kernel.features.agents.offering.calls import BASE, CALLER, IncomingCall, Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
-from vgd_kernel.features.agents.offering.gate import RefusalError
+from vgd_kernel.features.agents.offering.responses import Answer, answer_from
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import TRUNCATED

@@ -17,15 +17,15 @@ from mcp.types.version import MODERN_PROTOCOL_VERSIONS
 from pydantic import BaseModel, ValidationError
 
 from vgd_kernel.features.agents.calls import CallFailedError
-from vgd_kernel.features.agents.offering.answers import (
+from vgd_kernel.features.agents.offering.calls import CALLER, IncomingCall, Offering
+from vgd_kernel.features.agents.offering.catalogue import Entry
+from vgd_kernel.features.agents.offering.responses import (
     ANSWER,
     Answer,
     RequestedInput,
     is_for_caller,
     needs_of,
 )
-from vgd_kernel.features.agents.offering.calls import CALLER, IncomingCall, Offering
-from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offers import LOG, PROGRESS
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.questions import Question

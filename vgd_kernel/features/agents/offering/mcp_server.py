@@ -23,10 +23,10 @@ from mcp.types import JSONRPCMessage
 from mcp.types.version import MODERN_PROTOCOL_VERSIONS
 from pydantic import ValidationError
 
-from vgd_kernel.features.agents.offering.answers import Answer, value_from
 from vgd_kernel.features.agents.offering.calls import Offering
 from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryError
 from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
+from vgd_kernel.features.agents.offering.responses import Answer, value_from
 from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import NOTE, SOURCES, ArgumentError

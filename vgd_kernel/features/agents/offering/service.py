@@ -10,6 +10,7 @@ from importlib import import_module
 from typing import Any
 
 from vgd_kernel.features.agents.calls import CallFailedError
+from vgd_kernel.features.agents.offering.access_control import Gate, RefusalError
 from vgd_kernel.features.agents.offering.calls import (
     BASE,
     CALLER,
@@ -20,7 +21,6 @@ from vgd_kernel.features.agents.offering.calls import (
     Offering,
 )
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
-from vgd_kernel.features.agents.offering.gate import Gate, RefusalError
 from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError

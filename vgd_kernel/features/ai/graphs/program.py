@@ -17,7 +17,7 @@ from vgd_kernel.features.ai.attachments import JUST_ATTACHED
 from vgd_kernel.features.ai.chat_models import OVERRIDES
 from vgd_kernel.features.ai.graph_model import is_drawn
 from vgd_kernel.features.ai.graphs.drawn import DrawnGraph, node_name
-from vgd_kernel.features.ai.graphs.packing import MessagePacker
+from vgd_kernel.features.ai.graphs.message_serialization import MessagePacker
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.nodes._turns import is_untrusted
 from vgd_kernel.features.ai.step_totals import at_start, for_join, for_model

@@ -21,7 +21,7 @@ from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.graph_model import GraphSettings
 from vgd_kernel.features.ai.graphs.approvals import resume_value
-from vgd_kernel.features.ai.graphs.packing import MessagePacker
+from vgd_kernel.features.ai.graphs.message_serialization import MessagePacker
 from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
@@ -32,9 +32,9 @@ from vgd_kernel.model.message import SHARED_KEYS, Message
 if TYPE_CHECKING:
     from langchain_core.runnables import RunnableConfig
 
+    from vgd_kernel.features.ai.graphs.coded_graph import Graph
     from vgd_kernel.features.ai.graphs.program import Program
     from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
-    from vgd_kernel.features.ai.graphs.written import Graph
 
     Builder = Callable[[Thread, AsyncExitStack], Awaitable[Program]]
 
@@ -90,9 +90,13 @@ class Loader:
     async def _make(self) -> Program | Builder:
         await asyncio.to_thread(_import_langgraph)
         from vgd_kernel.features.ai.graphs.code_module import CodeSerializer, new_module
+        from vgd_kernel.features.ai.graphs.coded_graph import (
+            WrittenProgram,
+            build_graph,
+            load_graph,
+        )
         from vgd_kernel.features.ai.graphs.program import DrawnProgram, MessageSerializer
         from vgd_kernel.features.ai.graphs.saver import JournalSaver, StateStore
-        from vgd_kernel.features.ai.graphs.written import WrittenProgram, build_graph, load_graph
 
         if self._steps is not None:
             self._saver = self._saver or JournalSaver(MessageSerializer(self.packing), self._append)
@@ -160,7 +164,7 @@ class Loader:
 
 
 def _import_langgraph() -> None:
-    from vgd_kernel.features.ai.graphs import program, saver, written  # noqa: F401 - takes a second
+    from vgd_kernel.features.ai.graphs import coded_graph, program, saver  # noqa: F401 - takes a second
 
 
 class ThreadRunner:
@@ -430,7 +434,7 @@ def _resume_input(answers: dict[str, Any]) -> Any:
     """Return the input that resumes a graph with the answers to its interrupts."""
     from langgraph.types import Command
 
-    from vgd_kernel.features.ai.graphs.written import PAUSE
+    from vgd_kernel.features.ai.graphs.coded_graph import PAUSE
 
     resume = {id: answer for id, answer in answers.items() if id != PAUSE}
     return Command(resume=resume) if resume else None

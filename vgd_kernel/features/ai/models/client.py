@@ -27,6 +27,7 @@ from vgd_kernel.features.ai.chat_models import (
 )
 from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.connections import Connection, Functions
+from vgd_kernel.features.ai.models.message_conversion import EARLIER_TEXT, outgoing
 from vgd_kernel.features.ai.models.parameters import Parameters
 from vgd_kernel.features.ai.models.providers import is_compatible
 from vgd_kernel.features.ai.models.spending import (
@@ -40,7 +41,6 @@ from vgd_kernel.features.ai.models.spending import (
 )
 from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
-from vgd_kernel.features.ai.models.turns import EARLIER_TEXT, outgoing
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.llm.tools import Tool

@@ -10,8 +10,8 @@ from typing import Any
 from weakref import WeakSet
 
 from vgd_kernel.features.ai.chat_models import Budget, BudgetError, ModelSettings, Period, Usage
+from vgd_kernel.features.ai.models.message_conversion import texts_of
 from vgd_kernel.features.ai.models.providers import is_compatible
-from vgd_kernel.features.ai.models.turns import texts_of
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.platform_context import platform

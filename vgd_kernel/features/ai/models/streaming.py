@@ -16,8 +16,13 @@ from vgd_kernel.features.ai.chat_models import ModelSettings, Reply, Turn, Usage
 from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.models.extra_fields import DELTAS, EXTRAS, join_extras
 from vgd_kernel.features.ai.models.failures import incomplete, prompt_cut, timed_out
+from vgd_kernel.features.ai.models.message_conversion import (
+    author_of,
+    last_question,
+    said_with_calls,
+    texts_of,
+)
 from vgd_kernel.features.ai.models.spending import TokenCount
-from vgd_kernel.features.ai.models.turns import author_of, last_question, said_with_calls, texts_of
 
 _TOKEN = re.compile(r"[\u0e00-\u0e7f]{1,8}|[\u3040-\u9fff]{1,3}|[^\W\d_]{1,16}|\d{1,3}|[,.;:]\s")
 """Text that takes at least one token in common tokenizers."""

@@ -19,11 +19,11 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.function_node import AWAITED, FunctionNode
-from vgd_kernel.model.llm.accounts import Account, accounts
 from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
 from vgd_kernel.model.llm.streaming import piece_of
 from vgd_kernel.model.llm.tools import TRUNCATED, Effect, ExtraResults, File, ToolResult, tool_name
 from vgd_kernel.model.llm.tools import Tool as ModelTool
+from vgd_kernel.model.llm.usage_accounting import Account, accounts
 from vgd_kernel.model.python.environment import installation_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import Policy, policy_of

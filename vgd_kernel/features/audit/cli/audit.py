@@ -15,8 +15,8 @@ from vgd_kernel.cli.hub_option import add_hub, client_of, local_spaces
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.audit.chain import Entry, first_break
-from vgd_kernel.features.audit.changes import FILTERS, Change, ChangeQuery, query_changes
 from vgd_kernel.features.audit.log import FILE, read_entries
+from vgd_kernel.features.audit.search import FILTERS, Change, ChangeQuery, query_changes
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
 from vgd_kernel.model.units.times import local_time
 

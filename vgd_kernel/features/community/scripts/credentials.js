@@ -1,4 +1,4 @@
-// Credentials that a package changes while it runs are stored by Python (../renewals.py).
+// Credentials that a package changes while it runs are stored by Python (../credential_updates.py).
 'use strict';
 const { ask } = require('../../../services/nodejs/scripts/border');
 

@@ -1,4 +1,4 @@
-// An HTTP server for the requests that Python relays from the flows' port (../web.py).
+// An HTTP server for the requests that Python relays from the flows' port (../http_proxy.py).
 'use strict';
 const http = require('node:http');
 

@@ -8,7 +8,7 @@ import time
 
 from vgd_kernel.features.deployments.control.cluster import Cluster
 from vgd_kernel.features.deployments.control.controller import Controller
-from vgd_kernel.features.deployments.control.machine_events import Drain, Move
+from vgd_kernel.features.deployments.control.placement_events import Drain, Move
 from vgd_kernel.features.deployments.control.scaling import (
     Empty,
     End,

@@ -21,7 +21,7 @@ from typing import Any
 
 from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import receivers_of
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.partitions import Crossing

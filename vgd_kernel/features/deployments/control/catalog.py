@@ -18,7 +18,6 @@ from vgd_kernel.features.deployments.canary import (
     side_by_side,
 )
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
-from vgd_kernel.features.deployments.modules import needed_modules
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.partitions import (
     Crossing,
@@ -30,6 +29,7 @@ from vgd_kernel.features.deployments.partitions import (
 )
 from vgd_kernel.features.deployments.replicas import Part, Staging
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
+from vgd_kernel.features.deployments.worker_requirements import needed_modules
 from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand

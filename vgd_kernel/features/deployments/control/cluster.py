@@ -15,8 +15,12 @@ from contextlib import AsyncExitStack, asynccontextmanager
 from typing import TYPE_CHECKING, Protocol
 
 from vgd_kernel.features.deployments.control.dashboard import PAGE, has_bokeh
-from vgd_kernel.features.deployments.control.directory import CardMerger, DaskDirectory, OnCards
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
+from vgd_kernel.features.deployments.control.worker_discovery import (
+    CardMerger,
+    DaskDirectory,
+    OnCards,
+)
 from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.model.errors import PeerError, PlatformError
 from vgd_kernel.model.net.loopback import is_loopback

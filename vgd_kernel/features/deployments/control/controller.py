@@ -26,8 +26,8 @@ from vgd_kernel.features.deployments.control.catalog import Catalog, DeploymentS
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.leadership import Leadership
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.orders import Orders
+from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
     Busy,
     Cause,
@@ -51,8 +51,8 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StartOn,
     StopOn,
 )
-from vgd_kernel.features.deployments.control.orders import Orders
 from vgd_kernel.features.deployments.control.placement_rules import why_busy
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.unreachable import UnreachableWorkers
 from vgd_kernel.features.deployments.control.uplinks import Uplinks
 from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher

@@ -13,7 +13,7 @@ import time
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.deployments.control.machine_events import Reported
+from vgd_kernel.features.deployments.control.placement_events import Reported
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable

@@ -13,8 +13,7 @@ from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.legacy_faults import with_faults
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Building,
     ClusterEvent,
     FollowOn,
@@ -27,15 +26,16 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     UpdateFailed,
 )
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring_publisher import WiringPublisher
 from vgd_kernel.features.deployments.folders import problems_of_old_worker
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.deployments.modules import named_for
 from vgd_kernel.features.deployments.packages import bring_packages
 from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
 from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
+from vgd_kernel.features.deployments.worker_requirements import named_for
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
 from vgd_kernel.model.errors import FlowError, VgdError

@@ -10,7 +10,7 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 
 from vgd_kernel.engine.planning.differences import DeployKind
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     Effect,
     PrepareOn,
     Rejected,

@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.deployments.condition import condition_of
 from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.group_status import device_state, group_status, listed, members
 from vgd_kernel.features.deployments.partition_map import MAIN

@@ -19,8 +19,8 @@ from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.mesh.connection import MeshStream, splice
 from vgd_kernel.features.deployments.mesh.roster import id_of
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
-from vgd_kernel.features.deployments.uplink.pace import PACES, STANDARD
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
@@ -30,7 +30,7 @@ from vgd_kernel.system.tasks import TaskSet, awake_timeout
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.leadership import Leadership
-    from vgd_kernel.features.deployments.uplink.carrier import Streams
+    from vgd_kernel.features.deployments.uplink.websocket_tls import Streams
     from vgd_kernel.services.security.identity import Identity
     from vgd_kernel.services.security.names import Peer
 

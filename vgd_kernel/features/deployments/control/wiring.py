@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.canary import Split, is_shift
 from vgd_kernel.features.deployments.partitions import Crossing
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.wires import TO_ALL
-from vgd_kernel.features.deployments.wires.shift import RECALLED
+from vgd_kernel.features.deployments.wires.canary_split import RECALLED
 from vgd_kernel.services.cluster.card import WorkerCard
 
 Json = dict[str, Any]

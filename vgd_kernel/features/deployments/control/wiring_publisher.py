@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.features.deployments.control.backlogs import BacklogTracker
 from vgd_kernel.features.deployments.control.catalog import Catalog
-from vgd_kernel.features.deployments.control.machine import PlacementMachine
+from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.control.wiring import wiring_of, without_peers
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.deployments.partitions import Crossing

@@ -14,7 +14,7 @@ from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import canonical_type, has_type
-from vgd_kernel.services.network.claims import Claim
+from vgd_kernel.services.network.route_matching import Claim
 
 _QUESTIONS = ("agent", "ask a person", "langgraph")
 _DASHBOARDS = {"ui-base": "dashboard", "ui_tab": "ui", "worldmap": "worldmap"}

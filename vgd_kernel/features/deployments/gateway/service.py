@@ -32,11 +32,11 @@ from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.asgi import Routes
-from vgd_kernel.services.network.claims import Claim
-from vgd_kernel.services.network.front import FrontLink
 from vgd_kernel.services.network.http_server import configure_routes, root_of
 from vgd_kernel.services.network.responses import Receive, Send
+from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
+from vgd_kernel.services.network.webhook_forwarding import FrontLink
 from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every, wait_for_event
 

@@ -36,7 +36,7 @@ from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.services.exact import read
+from vgd_kernel.services.typed_json import read
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -178,7 +178,7 @@ class FlowDeployments(BaseFlow):
             ServerError: No server is available, or it rejected the request.
         """
         from vgd_kernel.features.deployments.notebook.canvas import DeploymentView
-        from vgd_kernel.features.deployments.notebook.copies import restart_kind
+        from vgd_kernel.features.deployments.notebook.revision_changes import restart_kind
 
         self.settle()
         refuse(self.check(), strict=strict)

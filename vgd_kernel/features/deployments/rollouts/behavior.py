@@ -17,7 +17,6 @@ from pydantic import BaseModel, Field
 
 from vgd_kernel.features.deployments.probe import CROSSING, bucket_of
 from vgd_kernel.features.deployments.questions import SLOW_MS
-from vgd_kernel.features.deployments.rollouts.ends import End
 from vgd_kernel.features.deployments.rollouts.goals import Counts
 from vgd_kernel.features.deployments.rollouts.judge import MAX_SWING, Check, Verdict
 from vgd_kernel.features.deployments.rollouts.measures import (
@@ -31,6 +30,7 @@ from vgd_kernel.features.deployments.rollouts.measures import (
     score,
 )
 from vgd_kernel.features.deployments.rollouts.model import Aspect
+from vgd_kernel.features.deployments.rollouts.terminal_nodes import End
 
 ALPHA = 0.002
 """The false positive rate per rollout, for all these measures together."""

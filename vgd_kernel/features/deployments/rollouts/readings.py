@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.control.catalog import DeploymentSpec
 from vgd_kernel.features.deployments.replicas import Copy, is_canary
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
-from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.model.errors import VgdError
 
 if TYPE_CHECKING:

@@ -19,13 +19,12 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.canary import canary_partition
 from vgd_kernel.features.deployments.control.catalog import Catalog
 from vgd_kernel.features.deployments.control.journals import Journals
-from vgd_kernel.features.deployments.control.machine_events import Restart
+from vgd_kernel.features.deployments.control.placement_events import Restart
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.group_status import listed
 from vgd_kernel.features.deployments.replicas import ReplicaSet, copy_id, is_canary, partition_of
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
-from vgd_kernel.features.deployments.rollouts.ends import ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.history import OutcomeHistory
 from vgd_kernel.features.deployments.rollouts.judge import Check, Trial, health
@@ -35,6 +34,7 @@ from vgd_kernel.features.deployments.rollouts.outcomes import Outcome, last_good
 from vgd_kernel.features.deployments.rollouts.readings import Readings
 from vgd_kernel.features.deployments.rollouts.split_plan import SplitPlan, plan_split
 from vgd_kernel.features.deployments.rollouts.state import RolloutState
+from vgd_kernel.features.deployments.rollouts.terminal_nodes import ends_of
 from vgd_kernel.features.deployments.rollouts.wave_rollout import WaveRollout, has_group, staging_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable

@@ -21,13 +21,13 @@ from vgd_kernel.features.deployments.group_status import (
 from vgd_kernel.features.deployments.partitions import Cut, cut
 from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet, Staging
 from vgd_kernel.features.deployments.rollouts.behavior import OLDER_WORKER, Behavior
-from vgd_kernel.features.deployments.rollouts.ends import End, ends_of
 from vgd_kernel.features.deployments.rollouts.goals import Counts, Goal
 from vgd_kernel.features.deployments.rollouts.judge import MIN_EVENTS, Check, Trial
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan, span_text
 from vgd_kernel.features.deployments.rollouts.observation import LOSSES_IN_PLACE, left_out
 from vgd_kernel.features.deployments.rollouts.readings import PAST_S
 from vgd_kernel.features.deployments.rollouts.state import START_LIMIT_S, RolloutState
+from vgd_kernel.features.deployments.rollouts.terminal_nodes import End, ends_of
 from vgd_kernel.features.deployments.rollouts.waves import DeviceHealth, Waves
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model.errors import FlowError

@@ -14,7 +14,7 @@ from vgd_kernel.app import Platform, check_flow
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.audit.differences import NODES, Facts, Hidden
 from vgd_kernel.features.audit.extension import StoredWatch, node_facts
-from vgd_kernel.features.deployments.control.machine_events import Move
+from vgd_kernel.features.deployments.control.placement_events import Move
 from vgd_kernel.features.deployments.device_values import Changes
 from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.replicas import partition_of

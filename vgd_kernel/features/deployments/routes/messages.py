@@ -11,7 +11,7 @@ from vgd_server.base import MAX_WAIT_S, Body, VGDHandler, wants_marked_numbers
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.values.preview import with_null_cells
 from vgd_kernel.model.values.serialize import with_null_numbers
-from vgd_kernel.services.exact import without_exact
+from vgd_kernel.services.typed_json import without_exact
 
 
 class MessageBody(Body):

@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Self
 from urllib.parse import SplitResult, unquote, urlsplit
 
-from vgd_kernel.features.deployments.uplink.carrier import JOIN, Streams, upgrade
+from vgd_kernel.features.deployments.uplink.websocket_tls import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.model.net.tls import relax_x509_checks

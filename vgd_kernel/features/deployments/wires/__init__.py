@@ -9,8 +9,9 @@ any other log to the receiver, or to the dead-letter queue (`control.backlogs`).
 - `outlet` and `inlet`: the two ends of a wire as pure state machines, driven by `lane` and
   `receiver`.
 - `message_log`: the messages on disk. `backlogs`: the logs that outlive their run.
-- `link`, `sockets`, `frames`: the ZeroMQ transport. `vgd_kernel.services.parcels` encodes messages.
-- `shift`: divides a source's messages between a flow and its canary.
+- `link`, `sockets`, `frames`: the ZeroMQ transport. `vgd_kernel.services.message_serialization`
+  encodes messages.
+- `canary_split`: divides a source's messages between a flow and its canary.
 """
 
 from vgd_kernel.features.deployments.wires.exchange import Exchange

@@ -40,7 +40,7 @@ from vgd_kernel.model.document.queue_limits import QueuePolicy
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
-from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
+from vgd_kernel.services.message_serialization import Packer, Parcel, Unpacker, join
 from vgd_kernel.services.tables.arrow import knows_arrow
 
 if TYPE_CHECKING:

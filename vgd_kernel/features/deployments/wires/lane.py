@@ -34,7 +34,7 @@ from vgd_kernel.features.deployments.wires.outlet_events import (
     Sync,
     Synced,
 )
-from vgd_kernel.services.parcels import Parcel, join, values_apart
+from vgd_kernel.services.message_serialization import Parcel, join, values_apart
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.wires.link import PeerLink

@@ -14,7 +14,7 @@ from functools import partial
 from ipaddress import ip_address, ip_network
 from typing import TYPE_CHECKING, Any, Protocol
 
-from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.features.deployments.wires.frames import Answer, Welcome, read_by_sender
 from vgd_kernel.features.deployments.wires.outlet_events import Connected, Disconnected
 from vgd_kernel.features.deployments.wires.sockets import LoopSocket, dial, redial, watch

@@ -19,7 +19,7 @@ import msgspec
 
 from vgd_kernel.features.deployments.wires.outlet import READ_AHEAD
 from vgd_kernel.features.deployments.wires.outlet_events import Batch, Bounds, Sync, Synced
-from vgd_kernel.services.parcels import Parcel
+from vgd_kernel.services.message_serialization import Parcel
 from vgd_kernel.system.durable_log import SEGMENT_BYTES, DurableLog, Record
 
 logger = logging.getLogger(__name__)

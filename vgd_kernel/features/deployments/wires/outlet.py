@@ -57,7 +57,7 @@ from vgd_kernel.features.deployments.wires.outlet_events import (
     Synced,
 )
 from vgd_kernel.model.document.queue_limits import QueuePolicy
-from vgd_kernel.services.parcels import Parcel
+from vgd_kernel.services.message_serialization import Parcel
 
 READ_AHEAD = 4
 """The read-ahead buffer, in multiples of `Bounds.group_bytes`."""

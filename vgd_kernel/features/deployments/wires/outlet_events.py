@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.wires.frames import Ack, Leave, Refuse, Welcome
-from vgd_kernel.services.parcels import Parcel, size
+from vgd_kernel.services.message_serialization import Parcel, size
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,7 @@ from vgd_kernel.features.deployments.wires.inlet import (
 )
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse, StreamedBody
-from vgd_kernel.services.parcels import Unpacker
+from vgd_kernel.services.message_serialization import Unpacker
 from vgd_kernel.services.tables.arrow import knows_arrow
 
 logger = logging.getLogger(__name__)

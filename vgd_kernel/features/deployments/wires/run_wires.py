@@ -17,7 +17,7 @@ Sources that support it are acknowledged in the same way (`RunWires.beside`): an
 message of QoS 1 or 2 until then, in a persistent session (*clean session* off, a client ID).
 
 Messages that a node holds (delay, join, batch), or is slow with, are acknowledged once a checkpoint
-has stored them; see `vgd_kernel.engine.state.custody`.
+has stored them; see `vgd_kernel.engine.state.acknowledgements`.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.delivery.limits import Load
 from vgd_kernel.features.deployments.partitions import Crossing
+from vgd_kernel.features.deployments.wires.canary_split import RECALLED, Shift
 from vgd_kernel.features.deployments.wires.exchange import Exchange
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.features.deployments.wires.link import Peer
 from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
-from vgd_kernel.features.deployments.wires.shift import RECALLED, Shift
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.distribution.wires import OnError, PoisonError, Wires
@@ -49,7 +49,7 @@ from vgd_kernel.model.net.mqtt import MqttConnector
 from vgd_kernel.model.python.libraries import install_command
 from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.model.telemetry.tracing import TRACE_KEY
-from vgd_kernel.services.parcels import Incomplete
+from vgd_kernel.services.message_serialization import Incomplete
 
 SHORT_QUEUE = 2000
 """A backlog enters a run while its queue is shorter than this: every checkpoint stores it."""

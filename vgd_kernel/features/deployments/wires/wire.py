@@ -12,7 +12,7 @@ from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.values.paths import getter
-from vgd_kernel.services.parcels import Parcel
+from vgd_kernel.services.message_serialization import Parcel
 
 TO_ALL = "*"
 """A pseudo key that sends each message to every receiving replica."""

@@ -19,11 +19,10 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.channel import BatchingChannel, Channel
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, Lease, lease_s
-from vgd_kernel.features.deployments.modules import installed_modules
 from vgd_kernel.features.deployments.packages import NpmPackages
 from vgd_kernel.features.deployments.state_sync import from_rows
 from vgd_kernel.features.deployments.store.state import StateKey
-from vgd_kernel.features.deployments.uplink.pace import METERED
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.features.deployments.vitals import ProcessMeter
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.wires.backlogs import Backlog
@@ -39,6 +38,7 @@ from vgd_kernel.features.deployments.worker.monitoring import (
     undelivered,
 )
 from vgd_kernel.features.deployments.worker.order import Order
+from vgd_kernel.features.deployments.worker_requirements import installed_modules
 from vgd_kernel.features.edge.outbox import waiting_messages
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard

@@ -16,7 +16,7 @@ from vgd_kernel.model.telemetry.events import (
     StatusChanged,
     to_records,
 )
-from vgd_kernel.services.exact import exact_parts, without_exact
+from vgd_kernel.services.typed_json import exact_parts, without_exact
 
 BUFFERED_RECORDS = 2000
 """The records that a worker buffers for a disconnected server; as many as the store retains."""

@@ -24,8 +24,8 @@ from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.replicas import deployment_of
 from vgd_kernel.features.deployments.wires import Exchange
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory, digest
-from vgd_kernel.features.deployments.worker.hosted import HostedFlow
 from vgd_kernel.features.deployments.worker.hosted_http import WorkerHttp
+from vgd_kernel.features.deployments.worker.hosted_replica import HostedFlow
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX

@@ -21,10 +21,10 @@ from vgd_kernel.features.deployments.channel import Channel
 from vgd_kernel.features.deployments.mesh.connection import MeshStream, splice
 from vgd_kernel.features.deployments.mesh.listener import Listener, adopt
 from vgd_kernel.features.deployments.mesh.roster import id_of
-from vgd_kernel.features.deployments.uplink.carrier import UPLINK, Streams
 from vgd_kernel.features.deployments.uplink.dialer import dial_any, is_url, preferred
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES, STANDARD
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
-from vgd_kernel.features.deployments.uplink.pace import METERED, PACES, STANDARD
+from vgd_kernel.features.deployments.uplink.websocket_tls import UPLINK, Streams
 from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.services.security.handshake_errors import tls_reason

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
-from vgd_kernel.features.deployments.uplink.pace import METERED, STANDARD
+from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, STANDARD
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 from vgd_kernel.features.edge.tables.table_file import TableFile

@@ -5,7 +5,7 @@ from __future__ import annotations
 from vgd_kernel.features.documents.model import Document
 from vgd_kernel.features.documents.reading import ocr, pages
 from vgd_kernel.features.documents.reading.context import ReadContext
-from vgd_kernel.features.documents.reading.package import open_zip, parse_xml, resolve
+from vgd_kernel.features.documents.reading.office_xml import open_zip, parse_xml, resolve
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
 
 

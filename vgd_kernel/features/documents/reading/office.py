@@ -21,7 +21,7 @@ from vgd_kernel.features.documents.reading.notation import (
     write_checkbox,
     write_table,
 )
-from vgd_kernel.features.documents.reading.package import SLIDE, Package
+from vgd_kernel.features.documents.reading.office_xml import SLIDE, Package
 from vgd_kernel.features.documents.reading.sections import Sections
 
 _NUMERALS = {

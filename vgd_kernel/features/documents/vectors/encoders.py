@@ -25,7 +25,7 @@ from numpy.typing import NDArray
 
 from vgd_kernel.engine.lifecycle.gc_control import trim_memory
 from vgd_kernel.features.documents.model import EmbeddingChoice
-from vgd_kernel.features.documents.vectors.cores import one_core
+from vgd_kernel.features.documents.vectors.thread_limits import one_core
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.values.well_formed import well_formed
 

@@ -20,7 +20,7 @@ import faiss
 import numpy as np
 from numpy.typing import NDArray
 
-from vgd_kernel.features.documents.vectors.cores import one_core
+from vgd_kernel.features.documents.vectors.thread_limits import one_core
 from vgd_kernel.system.files import write_atomic
 
 Ids = NDArray[np.int64]

@@ -31,7 +31,7 @@ from vgd_kernel.features.documents.model import (
     model_parts,
     searchable,
 )
-from vgd_kernel.features.documents.vectors import database, words
+from vgd_kernel.features.documents.vectors import database, keyword_search
 from vgd_kernel.features.documents.vectors.chunks import Chunk, chunk_of, text_hash, vector_of
 from vgd_kernel.features.documents.vectors.database import Transaction, connect, explain, prepare
 from vgd_kernel.features.documents.vectors.filters import Filter
@@ -379,7 +379,7 @@ class SqliteStore:
         database.update_word_index(connection)
         candidates: set[int] = set()
         for text, vector, _ in queries:
-            candidates.update(words.best(connection, collection.id, text, depth, allowed))
+            candidates.update(keyword_search.best(connection, collection.id, text, depth, allowed))
             if vector is not None:
                 candidates.update(dict(index.search(collection, vector, depth, among)[:depth]))
         ids = sorted(candidates)
@@ -387,12 +387,14 @@ class SqliteStore:
         for text, vector, weight in reversed(queries):  # ends with the distances of the first
             distances = {} if vector is None else dict(index.rank(vector, ids))
             with connection:  # the statistics of all terms come from one snapshot
-                matches = words.matches(connection, text, ids)
-            for id, score in words.scores(text, matches, distances, collection.model).items():
+                matches = keyword_search.matches(connection, text, ids)
+            for id, score in keyword_search.scores(
+                text, matches, distances, collection.model
+            ).items():
                 scores[id] += weight * score
         ids.sort(key=lambda id: -scores[id])
         if text:
-            reported = words.reported_scores(matches, distances, depth)
+            reported = keyword_search.reported_scores(matches, distances, depth)
         else:
             reported = sorted((1 - distances.get(id, 1) for id in ids), reverse=True)
         return dict(zip(ids, reported, strict=True)), distances

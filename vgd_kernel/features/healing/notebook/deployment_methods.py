@@ -11,7 +11,7 @@ from vgd_kernel.model import Message
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.server import connect
-from vgd_kernel.services import exact
+from vgd_kernel.services import typed_json
 from vgd_kernel.services.base_client import Json
 from vgd_kernel.services.client import Client
 
@@ -81,7 +81,8 @@ class Healing:
     def set_aside(self) -> list[Json]:
         """Return the dead-letter queue, oldest first, with ``id``, ``reason``, ``msg`` and more."""
         return [
-            row | {"msg": exact.read(row["msg"])} for row in self._server().set_aside(self.name)
+            row | {"msg": typed_json.read(row["msg"])}
+            for row in self._server().set_aside(self.name)
         ]
 
     def resend(
@@ -96,7 +97,7 @@ class Healing:
         """
         if msg is None and isinstance(message, Mapping) and message["is_whole"]:
             msg = message["msg"]
-        replacement = None if msg is None else exact.write(msg)
+        replacement = None if msg is None else typed_json.write(msg)
         self._server().resend(self.name, _id(message), replacement, node=node)
 
     def drop(self, message: int | Mapping[str, Any]) -> None:

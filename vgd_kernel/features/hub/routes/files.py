@@ -11,7 +11,7 @@ from vgd_server.base import Body, VGDHandler
 from vgd_server.people import person_of
 
 from vgd_kernel.features.hub.group_files import GroupFiles
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.jobs.extension import saving
 from vgd_kernel.model.errors import FlowError
 

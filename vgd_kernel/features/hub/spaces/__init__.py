@@ -1,7 +1,7 @@
 """Spaces: a separate platform for each hub user and group."""
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
-from vgd_kernel.features.hub.spaces.entry import SHARED, permissions_in
 from vgd_kernel.features.hub.spaces.home import SpaceHome, home_of
+from vgd_kernel.features.hub.spaces.permissions import SHARED, permissions_in
 
 __all__ = ("SHARED", "SpaceHome", "SpaceSettings", "home_of", "permissions_in")

@@ -11,7 +11,7 @@ from yarl import URL
 
 from vgd_kernel.features.hub.sharing import Grants, Share, granted_by
 from vgd_kernel.features.hub.spaces import SHARED, permissions_in
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.sharing import ShareManager
 from vgd_kernel.model.errors import FlowError, VgdError

@@ -12,7 +12,7 @@ from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
 from vgd_kernel.features.hub.process import jupyter_command, search_path
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
-from vgd_kernel.features.hub.spaces.entry import ROLE_GROUPS
+from vgd_kernel.features.hub.spaces.permissions import ROLE_GROUPS
 from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, configured_value
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.host import is_root

@@ -22,7 +22,7 @@ from vgd_kernel.features.audit.extension import change_in
 from vgd_kernel.features.hub import guests
 from vgd_kernel.features.hub.sharing import Grants
 from vgd_kernel.features.hub.spaces import SHARED
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.share_routes import (

@@ -16,7 +16,7 @@ import httpx
 from vgd_server.people import HEADER, Person
 
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.owners import HubUser
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.client import Client

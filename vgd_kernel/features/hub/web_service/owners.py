@@ -20,7 +20,7 @@ from urllib.parse import quote
 import aiohttp
 
 from vgd_kernel.features.hub.spaces import SHARED
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.model.rights import granted
 from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.system import posix

@@ -27,8 +27,8 @@ from tornado import web
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.hub.settings import HubSettings
 from vgd_kernel.features.hub.spaces import SpaceHome, SpaceSettings, home_of
-from vgd_kernel.features.hub.spaces.entry import GROUP
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.spaces.variables import relays_vault, vault_files, without_credentials
 from vgd_kernel.features.hub.web_service.owners import RUNS, HubUser, Owners
 from vgd_kernel.features.jobs.mail import MAX_BYTES, Mail, MailBody, Rejection, send_by_smtp

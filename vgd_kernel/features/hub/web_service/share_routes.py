@@ -11,7 +11,7 @@ from vgd_server.access import refusal
 from vgd_server.people import Person
 
 from vgd_kernel.features.hub.sharing import Share, SharePlan
-from vgd_kernel.features.hub.spaces.entry import GROUP
+from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.model.errors import FlowError, wanted

@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.notebook.schedule_calls import orphaned_jobs
 from vgd_kernel.features.jobs.preview import in_words
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.flow import Entry, parse_entries
-from vgd_kernel.notebook.copies import Copy
+from vgd_kernel.notebook.change_detection import Copy
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.inspection import Ask
 from vgd_kernel.services.server_discovery import path_on_server

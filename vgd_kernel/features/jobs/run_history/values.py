@@ -16,8 +16,8 @@ from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
 from vgd_kernel.model.values.serialize import MAX_DEPTH, from_jsonable, to_jsonable
 from vgd_kernel.services import lossless
-from vgd_kernel.services.exact import MARK
 from vgd_kernel.services.inspection.snapshots import Snapshot
+from vgd_kernel.services.typed_json import MARK
 
 MAX_UNPACKED_BYTES = 1_500_000_000
 """The most that one stored value may unpack to."""

@@ -7,6 +7,6 @@ including login.
 
 from __future__ import annotations
 
-from vgd_kernel.features.nodered.admin.served import ServedRuntime
+from vgd_kernel.features.nodered.admin.server_lifecycle import ServedRuntime
 
 __all__ = ("ServedRuntime",)

@@ -14,7 +14,7 @@ from urllib.parse import quote
 from vgd_kernel.features.nodered.admin import welcome
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, tagged
-from vgd_kernel.features.nodered.admin.table import AdminRoute
+from vgd_kernel.features.nodered.admin.route_table import AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
 from vgd_kernel.model.net.http import MessageSocket
 from vgd_kernel.services.network.responses import Answer

@@ -12,7 +12,7 @@ from vgd_kernel.features.nodered.admin.access import UnauthorizedError
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.editor_page import SOCKET, EditorPage
 from vgd_kernel.features.nodered.admin.request import LIMIT_BYTES, AdminRequest, error_answer
-from vgd_kernel.features.nodered.admin.table import METRICS, ROUTES, WELCOME, AdminRoute
+from vgd_kernel.features.nodered.admin.route_table import METRICS, ROUTES, WELCOME, AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.net.http import MessageSocket

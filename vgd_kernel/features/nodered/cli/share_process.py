@@ -41,8 +41,8 @@ def _registry_and_options(setup: Mapping[str, Any]) -> tuple[Registry, RunOption
 
 
 async def _serve(descriptor: int) -> None:
+    from vgd_kernel.features.nodered.processes.child_runtime import LinkLog, Share
     from vgd_kernel.features.nodered.processes.link import Link
-    from vgd_kernel.features.nodered.processes.share import LinkLog, Share
     from vgd_kernel.services.redacted_output import print_no_secrets
 
     print_no_secrets()

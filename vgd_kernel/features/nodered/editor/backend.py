@@ -31,7 +31,7 @@ from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.access import Access, Subject
 from vgd_kernel.services.confinement.grants import SandboxChoice
 from vgd_kernel.services.inspection import Questions, choice_questions
-from vgd_kernel.services.inspection.editing import export_questions
+from vgd_kernel.services.inspection.editor_requests import export_questions
 from vgd_kernel.services.inspection.files import FlowFiles
 from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.settings import Settings

@@ -12,9 +12,9 @@ from typing import Any, Protocol
 
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.nodered.admin.encoding import Encoded
+from vgd_kernel.features.nodered.processes.http_proxy import ChildRoutes
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.features.nodered.processes.values import Value
-from vgd_kernel.features.nodered.processes.web import ChildRoutes
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from vgd_kernel.features.nodered.runtime.credential_store import Vault
 from vgd_kernel.features.nodered.runtime.files import FlowsLock, RuntimeFiles
 from vgd_kernel.features.nodered.runtime.runtime import Runtime
-from vgd_kernel.features.nodered.runtime.vault import Vault
 
 __all__ = ("FlowsLock", "Runtime", "RuntimeFiles", "Vault")

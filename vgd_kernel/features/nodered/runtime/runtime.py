@@ -17,13 +17,13 @@ from typing import Any, Literal, Protocol
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.gc_control import collector
 from vgd_kernel.engine.state.change_tracker import Persister
-from vgd_kernel.features.community.renewals import CredentialsFile
+from vgd_kernel.features.community.credential_updates import CredentialsFile
+from vgd_kernel.features.nodered.runtime.credential_store import Vault
 from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.events import RuntimeEvents
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
 from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, runs_on_node_red
-from vgd_kernel.features.nodered.runtime.vault import Vault
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry

@@ -1,8 +1,8 @@
 """Applies Node-RED's ``settings.js`` to ``vgd serve``.
 
-`reader` runs the file once. `translation` turns its data into VGD's settings. `port` puts the
-guards and static files on the flows' port, with `tls`. `contexts` moves the values of a ``--state``
-file into the stores of ``contextStorage``.
+`reader` runs the file once. `translation` turns its data into VGD's settings. `http_middleware`
+puts the guards and static files on the flows' port, with `tls`. `contexts` moves the values of a
+``--state`` file into the stores of ``contextStorage``.
 """
 
 from vgd_kernel.features.nodered.settings_js.reader import SettingsJs, read_settings_js

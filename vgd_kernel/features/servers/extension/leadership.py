@@ -19,7 +19,7 @@ from vgd_server.forwarding import ELECTION_POLL_S, ELECTION_WAIT_S, ElsewhereErr
 
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import parts
-from vgd_kernel.features.deployments.control.directory import OnCards
+from vgd_kernel.features.deployments.control.worker_discovery import OnCards
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.servers.campaign import Leader
 from vgd_kernel.features.servers.gate import Tunnel

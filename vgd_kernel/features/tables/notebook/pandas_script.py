@@ -35,7 +35,7 @@ from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
 from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
-from vgd_kernel.services.private_values import is_pandas
+from vgd_kernel.services.deep_copies import is_pandas
 from vgd_kernel.services.variables import Snapshots
 
 _PASSING = ("junction", "link in", "link out")

@@ -8,5 +8,6 @@ others. pandas is the reference: whatever might give another result is left to i
 - `table`: the deferred tables, and the fallback to pandas. `lowering`: steps as polars operations.
 - `sources`, `parquet`, `delimited`, `escaped`: scans that equal the reader's result.
 - `files`: file changes. `sinks`: writes a result in batches. `cluster`: runs queries on Dask.
-- `process`, `child`: the query subprocess. `work`: progress, cancellation, memory, scratch folders.
+- `process`, `child`: the query subprocess. `query_resources`: progress, cancellation, memory,
+  scratch folders.
 """

@@ -32,13 +32,13 @@ from vgd_kernel.features.tables.plan import sinks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.lowering import NotLowered
 from vgd_kernel.features.tables.plan.lowering.query import hidden
+from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work
 from vgd_kernel.features.tables.plan.table import (
     LazyTable,
     SourceTable,
     StepTable,
     TableFailedError,
 )
-from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError

@@ -50,7 +50,7 @@ from vgd_kernel.features.tables.plan.delimited_warnings import CellChecks, float
 from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
-from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.features.tables.plan.query_resources import Work
 
 BLOCK_BYTES = 4 * 2**20
 """The matcher has to warm up for each block."""

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.plan.files import NotScannedError
-from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work
+from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.python.garbage import without_collector

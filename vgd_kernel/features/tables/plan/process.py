@@ -20,7 +20,7 @@ from queue import Empty, SimpleQueue
 import polars as pl
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.system.address_space import address_limit_bytes

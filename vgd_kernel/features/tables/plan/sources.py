@@ -24,8 +24,8 @@ from vgd_kernel.features.tables.plan.files import (
     wait_for_next_timestamp,
 )
 from vgd_kernel.features.tables.plan.parquet import scan_parquet
+from vgd_kernel.features.tables.plan.query_resources import Work, scratch_folder
 from vgd_kernel.features.tables.plan.table import SourceTable
-from vgd_kernel.features.tables.plan.work import Work, scratch_folder
 from vgd_kernel.features.tables.preview import FieldError
 
 _UNREADABLE = (

@@ -47,7 +47,7 @@ from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
 )
 from vgd_kernel.features.tables.plan.lowering.query import LABEL, copies_of, needed_columns
 from vgd_kernel.features.tables.plan.process import QueryError, spool
-from vgd_kernel.features.tables.plan.work import OutOfMemoryError, Work, scratch_folder
+from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work, scratch_folder
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import clone_value

@@ -26,7 +26,7 @@ from types import FrameType, ModuleType
 from typing import Any
 
 from vgd_kernel.engine.reporting.errors import error_text
-from vgd_kernel.engine.reporting.reports import STACK_FRAMES
+from vgd_kernel.engine.reporting.event_dispatch import STACK_FRAMES
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.busy_poll import BusyPoller

@@ -1,4 +1,4 @@
-/** The jobs and deployments that run a saved copy of a flow; see `vgd_kernel/notebook/copies.py`. */
+/** The jobs and deployments that run a saved copy of a flow; see `vgd_kernel/notebook/change_detection.py`. */
 
 import { isObject, textOf, type Entry, type Json } from '../../../model/entry.js';
 

@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     to_arrow,
 )
 from vgd_kernel.features.tables.publishing import LocalPublishing
-from vgd_kernel.services.parcels import Packer, Unpacker, join
+from vgd_kernel.services.message_serialization import Packer, Unpacker, join
 
 pytestmark = pytest.mark.integration
 

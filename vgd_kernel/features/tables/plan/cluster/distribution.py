@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.plan.cluster.partitions import Partitioner, Sour
 from vgd_kernel.features.tables.plan.lowering.dtypes import to_pandas
 from vgd_kernel.features.tables.plan.lowering.query import Check, Query, Transform, copies_of
 from vgd_kernel.features.tables.plan.lowering.results import judge
-from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.features.tables.plan.query_resources import Work
 
 
 def _distributed(query: Query) -> list[Query]:

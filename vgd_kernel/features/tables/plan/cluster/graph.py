@@ -18,7 +18,7 @@ from vgd_kernel.features.tables.plan.cluster import tasks
 from vgd_kernel.features.tables.plan.cluster.tasks import ClusterError
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
 from vgd_kernel.features.tables.plan.process import QueryError
-from vgd_kernel.features.tables.plan.work import Work
+from vgd_kernel.features.tables.plan.query_resources import Work
 
 Partition: TypeAlias = Task
 """A nested task that gives a LazyFrame. It is computed as part of the task that contains it."""

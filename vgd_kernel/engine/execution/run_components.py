@@ -17,15 +17,15 @@ from vgd_kernel.engine.delivery.links import Links
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.planning.compile import Plan, Readers
-from vgd_kernel.engine.planning.order import OrderAnalysis
-from vgd_kernel.engine.reporting.reports import Reports
+from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
+from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.activity import Activity
 from vgd_kernel.engine.scheduling.clock import Clock
 from vgd_kernel.engine.scheduling.ports import Inbox
 from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.engine.scheduling.timers import Timers
+from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.contexts import Contexts
-from vgd_kernel.engine.state.custody import Custody
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.runtime.platform_context import StreamObserver
 

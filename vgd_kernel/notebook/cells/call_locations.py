@@ -21,15 +21,15 @@ from typing import Any
 
 from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.notebook.cells.recorder import Call, Execution
-from vgd_kernel.notebook.cells.text import CellText, Mark
-from vgd_kernel.notebook.cells.values import (
+from vgd_kernel.notebook.cells.argument_values import (
     EVALUATION_ERRORS,
     Values,
     is_same_value,
     key_of,
     operands,
 )
+from vgd_kernel.notebook.cells.recorder import Call, Execution
+from vgd_kernel.notebook.cells.text import CellText, Mark
 from vgd_kernel.notebook.node_ref import Gathered
 
 FUNCTIONS_MAGIC = "%%flow"

@@ -1,4 +1,4 @@
-"""Describes changes of secrets for the audit log, without their values; defines no routes.
+"""Describes changes of secrets for the audit log, without their values.
 
 Each change is labeled with the name of the deployed node that the secret belongs to.
 """

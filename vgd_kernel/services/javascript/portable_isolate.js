@@ -1,5 +1,5 @@
-// The JavaScript side of posted.py. `signal` calls Python, but passes nothing in either direction,
-// so requests and their texts go through shared memory, in chunks.
+// The JavaScript side of portable_isolate.py. `signal` calls Python, but passes nothing
+// in either direction, so requests and their texts go through shared memory, in chunks.
 function connect(port, signal, chunkUnits) {
   'use strict';
   const { host, evaluate } = port;

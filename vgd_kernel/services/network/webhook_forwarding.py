@@ -17,10 +17,10 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.port_holders import Holder
 from vgd_kernel.services.network.responses import Receive, Send
+from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.services.network.tunnel import (
     HELLO_LIMIT_S,
     Streams,

@@ -1,6 +1,6 @@
 """Modules that flows need and workers have."""
 
-from vgd_kernel.features.deployments.modules import installed_modules, needed_modules
+from vgd_kernel.features.deployments.worker_requirements import installed_modules, needed_modules
 
 
 def test_a_flow_needs_the_packages_of_its_nodes_and_what_these_import():

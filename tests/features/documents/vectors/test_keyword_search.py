@@ -12,7 +12,7 @@ import pytest
 from releases import unpack
 
 from vgd_kernel import VectorStore
-from vgd_kernel.features.documents.vectors import database, words
+from vgd_kernel.features.documents.vectors import database, keyword_search
 from vgd_kernel.features.documents.vectors.database import connect
 
 TEXTS = {
@@ -74,7 +74,7 @@ def test_a_store_of_release_0_2_is_migrated_and_other_writers_keep_working(tmp_p
         before = connection.execute("SELECT * FROM vgd_chunks").fetchall()
     with closing(apsw.Connection(str(file), flags=apsw.SQLITE_OPEN_READONLY)) as reading:
         database.update_word_index(reading)
-        assert words.best(reading, 1, "E417", 5, None) == [2]
+        assert keyword_search.best(reading, 1, "E417", 5, None) == [2]
     with VectorStore(file) as store:
         assert best(store) == QUESTIONS
         assert store.execute("SELECT * FROM vgd_chunks") == before

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model.document.pins import fires_on
 from vgd_kernel.model.registry import installed
-from vgd_kernel.notebook.copies import Copy
+from vgd_kernel.notebook.change_detection import Copy
 from vgd_kernel.notebook.drawn.notebook import this_notebook
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.services.secrets.intake import outline

@@ -31,7 +31,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.javascript.v8 import BOOT, FLAGS, EndedError, missing
 from vgd_kernel.system.host import thread_stack_bytes
 
-_SCRIPTS = ("realms.js", "posted.js")
+_SCRIPTS = ("realms.js", "portable_isolate.js")
 
 _STRING, _FIRST_ERROR = 5, 200
 """mini-racer's types of values."""
@@ -317,7 +317,7 @@ class _Header(ctypes.Structure):
 
 
 class Mailbox:
-    """The shared memory through which scripts call Python in chunks; see ``posted.js``.
+    """The shared memory through which scripts call Python in chunks; see ``portable_isolate.js``.
 
     Attributes:
         header: The request, the start of the chunk and the length of the whole text.

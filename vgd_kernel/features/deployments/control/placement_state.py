@@ -19,8 +19,8 @@ Each replica (see `vgd_kernel.features.deployments.replicas`) is in one phase:
                                              -> running   that revision, or the old one if the
                                                           new one cannot be applied
                                              -> failed | (worker lost) starting | waiting
-    failed    cannot start, or keeps crashing workers (`deployments.control.suspects`); it needs
-              a new revision or a start by the user
+    failed    cannot start, or keeps crashing workers (`deployments.control.crash_isolation`); it
+              needs a new revision or a start by the user
 
 A replica's epoch grows with every start, so that an earlier run is recognized as stale and stopped.
 `Place` is persisted before `StartOn` (STYLE 4: effects are executed in order).
@@ -47,7 +47,9 @@ from typing import Any
 
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.condition import faults_of
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.crash_isolation import MEMORY_S, Diagnosis, Suspects
+from vgd_kernel.features.deployments.control.offline_policy import OfflinePolicy, why_pinned
+from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
     Building,
     Busy,
@@ -81,7 +83,6 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     UpdateFailed,
 )
-from vgd_kernel.features.deployments.control.offline_policy import OfflinePolicy, why_pinned
 from vgd_kernel.features.deployments.control.placement_rules import (
     OFFLINE,
     STOPS_LATER,
@@ -94,7 +95,6 @@ from vgd_kernel.features.deployments.control.placement_rules import (
     why_refused,
     why_unfit,
 )
-from vgd_kernel.features.deployments.control.suspects import MEMORY_S, Diagnosis, Suspects
 from vgd_kernel.features.deployments.planner import WORKERS_START, Candidate, Requirements, plan
 from vgd_kernel.features.deployments.replicas import (
     Copy,

@@ -32,7 +32,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import Nodes, RunningNode
-from vgd_kernel.engine.reporting.reports import Reports
+from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.activity import Activity
 from vgd_kernel.engine.scheduling.barrier import AfterHandled
 from vgd_kernel.engine.scheduling.clock import Clock

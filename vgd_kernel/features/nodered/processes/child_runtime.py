@@ -16,9 +16,9 @@ from vgd_kernel.engine.lifecycle.gc_control import collector
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
 from vgd_kernel.features.nodered.admin.encoding import encode
+from vgd_kernel.features.nodered.processes.http_proxy import ChildServer
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.features.nodered.processes.values import Changes, Value, park
-from vgd_kernel.features.nodered.processes.web import ChildServer
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.net.http import HttpServer

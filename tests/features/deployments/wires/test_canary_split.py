@@ -7,7 +7,7 @@ from collections import Counter
 import pytest
 
 from vgd_kernel.features.deployments.canary import SLOTS
-from vgd_kernel.features.deployments.wires.shift import Shift
+from vgd_kernel.features.deployments.wires.canary_split import Shift
 from vgd_kernel.model.errors import MessageError
 
 pytestmark = pytest.mark.asyncio

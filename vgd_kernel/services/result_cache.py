@@ -20,7 +20,7 @@ from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.node import Node
-from vgd_kernel.services.private_values import is_identical, private_copy
+from vgd_kernel.services.deep_copies import is_identical, private_copy
 from vgd_kernel.system.live_files import is_database, write_ahead_log
 
 MAX_BYTES = 2**30

@@ -2,7 +2,7 @@
 
 from types import SimpleNamespace
 
-from vgd_kernel.engine.planning.order import OrderAnalysis
+from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
 
 
 def free(wires, *, sources="i", sees="f", hears="", turns="abcd"):

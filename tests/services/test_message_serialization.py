@@ -14,7 +14,7 @@ from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.js.kinds import BigInt, ObjectValue
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.services.parcels import APART_BYTES, Packer, Unpacker, join
+from vgd_kernel.services.message_serialization import APART_BYTES, Packer, Unpacker, join
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together
 

@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
+from vgd_kernel.features.nodered.runtime.credential_store import GENERATED, CredentialsError, Vault
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
-from vgd_kernel.features.nodered.runtime.vault import GENERATED, CredentialsError, Vault
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 
 SECRETS = {"broker": {"user": "ali", "password": "sesame"}}

@@ -4,7 +4,7 @@ import functools
 
 import pytest
 
-from vgd_kernel.engine.execution.targets import is_asynchronous
+from vgd_kernel.engine.execution.handler_wrappers import is_asynchronous
 
 
 class Sync:

@@ -6,8 +6,8 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.chain import link
-from vgd_kernel.features.audit.changes import ChangeQuery, query_changes
 from vgd_kernel.features.audit.differences import MAX_BYTES, Hidden, difference
+from vgd_kernel.features.audit.search import ChangeQuery, query_changes
 
 API = "/services/vgd/spaces/@plant/vgd/api"
 DAY_S = 86_400

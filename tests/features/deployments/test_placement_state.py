@@ -5,8 +5,7 @@ from dataclasses import replace
 import pytest
 from placing import Bench, card, hosted, part
 
-from vgd_kernel.features.deployments.control.machine import LOSSES_ALLOWED, LOSSES_WITHIN_S
-from vgd_kernel.features.deployments.control.machine_events import (
+from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
     Expired,
     FollowOn,
@@ -23,6 +22,7 @@ from vgd_kernel.features.deployments.control.machine_events import (
     StopOn,
     UpdateFailed,
 )
+from vgd_kernel.features.deployments.control.placement_state import LOSSES_ALLOWED, LOSSES_WITHIN_S
 from vgd_kernel.features.deployments.planner import WORKER_LABEL
 
 

@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.inspection.values import value_questions
+from vgd_kernel.services.inspection.value_requests import value_questions
 
 PNG = bytes.fromhex("89504e470d0a1a0a") + b"rest"
 

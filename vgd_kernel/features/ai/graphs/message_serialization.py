@@ -7,7 +7,7 @@ from typing import Any, NoReturn
 import msgpack
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.services.parcels import Packer, Parcel, Unpacker, join
+from vgd_kernel.services.message_serialization import Packer, Parcel, Unpacker, join
 
 _MAX_DEPTH = 100
 """The nesting limit when replacing unserializable values."""

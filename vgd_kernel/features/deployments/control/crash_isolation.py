@@ -18,7 +18,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable
 from dataclasses import dataclass, field
 
-from vgd_kernel.features.deployments.control.machine_events import Lost
+from vgd_kernel.features.deployments.control.placement_events import Lost
 from vgd_kernel.features.deployments.replicas import deployment_of
 
 MEMORY_S = 3600.0

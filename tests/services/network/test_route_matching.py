@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.services.network.claims import Claim
 from vgd_kernel.services.network.requests import without_jupyter_cookies
+from vgd_kernel.services.network.route_matching import Claim
 
 
 def claim(text):

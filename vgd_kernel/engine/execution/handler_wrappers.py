@@ -19,13 +19,13 @@ from typing import Any
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
-from vgd_kernel.engine.execution.world import RunComponents
+from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.engine.scheduling.watchdog import is_node_error
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.pipeline import Pipeline
+from vgd_kernel.model.runtime.batch_handler import Pipeline
 from vgd_kernel.model.telemetry.events import StatusChanged, StatusFill
 
 logger = logging.getLogger(__name__)

@@ -42,9 +42,9 @@ from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.graphs.usage_meter import CUT_CALL, UsageMeter, current_meter
 from vgd_kernel.features.ai.models.failures import is_overflow
+from vgd_kernel.features.ai.models.message_conversion import EARLIER_TEXT, said_with_calls
 from vgd_kernel.features.ai.models.streaming import split_thinking
 from vgd_kernel.features.ai.models.tool_usage import note_truncation
-from vgd_kernel.features.ai.models.turns import EARLIER_TEXT, said_with_calls
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps

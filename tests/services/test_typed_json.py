@@ -12,7 +12,7 @@ import pandas
 import plotly.graph_objects
 import pytest
 
-from vgd_kernel.services.exact import exact_parts, read
+from vgd_kernel.services.typed_json import exact_parts, read
 
 MOMENT = datetime.datetime(2026, 3, 4, 5, 6, 7, 890123, ZoneInfo("Europe/Berlin"))
 
