@@ -205,3 +205,19 @@ def test_parts_that_may_be_undefined_matter_only_to_nodes_that_read_them():
     assert differences(tab(clear, {"type": "switch"}))
     assert not differences(tab(clear))
     assert not differences(tab(fill, {"type": "join"}))
+
+
+@pytest.mark.parametrize(
+    ("node", "code", "expected"),
+    [
+        ({"type": "change", "rules": [{"t": "set", "p": "a[2]", "to": "1"}]}, "return msg", ["t1"]),
+        ({"type": "change", "rules": [{"t": "move", "p": "a", "to": "b.2"}]}, "return msg", ["t1"]),
+        (setting("payload.rows.watts"), "msg.n = Object.values(msg.a).length; return msg", ["t2"]),
+        (setting("payload.rows.watts"), "msg.n = msg.a.length; return msg", []),
+        (setting("payload.watts * 2"), "msg.n = Object.keys(msg.b).length; return msg", []),
+        ({"type": "link call"}, "msg.payload = Object.keys(msg); return msg", ["t2"]),
+    ],
+)
+def test_a_core_node_before_a_function_can_differ_too(node, code, expected):
+    source = {"type": "mqtt in", "wires": [["t1"]]}
+    assert list(differences(tab(source, node | {"wires": [["t2"]]}, code))) == expected

@@ -56,6 +56,15 @@ _WITHOUT_PARTS = Difference(
     "may set msg.parts to undefined or null", "a switch, join or batch node accepts that message"
 )
 _SETS_PARTS = re.compile(r"""(?:(?:\.parts|\[['"]parts['"]\])\s*=|[{,]\s*parts\s*:)(?!=|\s*\{)""")
+_LEAVES_HOLES = Difference(
+    "sets an item of an array that a JavaScript function may get", "gaps are null instead of holes"
+)
+_LISTS_KEYS = Difference(
+    "lists the keys of what may be a JSONata result or a linked message",
+    "the keys `sequence` and `_event` are missing",
+)
+_ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*\bin\b")
+_SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
 _EMULATED = "it runs in an emulation, where that may give another result"
 _CODES = ("func", "initialize", "finalize")
 _PLAIN = frozenset({"array", "copy", "object", MESSAGE, PART})
@@ -126,7 +135,9 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     result, tabs = dict[str, Difference](), _connected_tabs(enabled)
     reached, readers = _reached_by_functions(enabled), _request_readers(enabled, tabs)
     groups: dict[str, list[tuple[Entry, _Use]]] = defaultdict(list)
+    connected: dict[str, list[Entry]] = defaultdict(list)
     for entry in enabled:
+        connected[tabs.find(str(entry.get("z")))].append(entry)
         for use in _uses(entry):
             if isinstance(use, _Use):
                 groups[tabs.find(str(entry.get("z")))].append((entry, use))
@@ -140,11 +151,6 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
         for entry, _ in members if functions else ():
             if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
                 result[str(entry["id"])] = _CONVERTED
-        if any(entry["type"] in ("batch", "join", "switch") for entry, _ in members):
-            setters = [e["id"] for e, _ in members if _SETS_PARTS.search(str(e.get("func")))]
-            result |= {
-                id: _WITHOUT_PARTS for id, _ in functions if id in setters and id not in result
-            }
         users = [
             id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
         ]
@@ -162,7 +168,25 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
                 result.setdefault(id, _SHARED_BY_OTHERS)
             elif use.typed and interprets:
                 result.setdefault(id, _INTERPRETED)
+    for group in connected.values():
+        for id, difference in _core_differences(group) if any(map(_is_javascript, group)) else ():
+            result.setdefault(id, difference)
     return result
+
+
+def _core_differences(entries: Collection[Entry]) -> Iterator[tuple[str, Difference]]:
+    """Yield the nodes of connected tabs that may notice a core node's difference in Python."""
+    kinds = {entry["type"] for entry in entries}
+    has_jsonata = any(text == "jsonata" for entry in entries for _, text in _inexact_texts(entry))
+    for entry in entries:
+        id, code = str(entry["id"]), str(entry.get("func")) if _is_javascript(entry) else ""
+        if _sets_index(entry):
+            yield id, _LEAVES_HOLES
+        if kinds & {"batch", "join", "switch"} and _SETS_PARTS.search(code):
+            yield id, _WITHOUT_PARTS
+        sees_event = kinds & {"link call", "link out"} and _SEES_EVENT.search(code)
+        if sees_event or (has_jsonata and _ENUMERATES.search(code)):
+            yield id, _LISTS_KEYS
 
 
 def _sharing_of(places: Objects) -> Difference:
@@ -178,14 +202,27 @@ def _sharing_of(places: Objects) -> Difference:
 
 def _is_exact(entry: Entry) -> bool:
     kind = entry["type"]
-    if kind in ("change", "switch") and isinstance(rules := entry.get("rules"), list):
+    is_expression = any(text in _EXPRESSIONS for _, text in _inexact_texts(entry))
+    return kind == "inject" or (kind in _EXACT and not is_expression and not _sets_index(entry))
+
+
+def _inexact_texts(entry: Entry) -> Iterable[tuple[str, str]]:
+    """Return a node's fields and their texts, except for the types of exact JSONata formulas."""
+    if entry["type"] in ("change", "switch") and isinstance(rules := entry.get("rules"), list):
         entry = {**_without_formulas(entry), "rules": [*map(_without_formulas, rules)]}
-    texts = list(texts_in(entry))
-    is_expression = any(text in _EXPRESSIONS for _, text in texts)
-    sets_index = kind == "change" and any(
-        field == "p" and re.search(r"\[[^'\"]|\.\d", text) for field, text in texts
+    return texts_in(entry)
+
+
+def _sets_index(entry: Entry) -> bool:
+    """Return whether a change node writes to an item of an array."""
+    rules = entry.get("rules") if entry["type"] == "change" else None
+    paths = (
+        str(rule.get(field))
+        for rule in (rules if isinstance(rules, list) else ())
+        if isinstance(rule, Mapping)
+        for field in (("p", "to") if rule.get("t") == "move" else ("p",))
     )
-    return kind == "inject" or (kind in _EXACT and not is_expression and not sets_index)
+    return any(re.search(r"\[[^'\"]|\.\d", path) for path in paths)
 
 
 def _without_formulas(fields: Any) -> Any:
@@ -256,7 +293,7 @@ def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference])
     unproven = {
         groups[id]
         for id, each in inexact.items()
-        if each not in (_CONVERTED, _INTERPRETED, _WITHOUT_PARTS)
+        if each not in (_CONVERTED, _INTERPRETED, _LEAVES_HOLES, _LISTS_KEYS, _WITHOUT_PARTS)
     }
     unproven &= {groups[str(entry["id"])] for entry in entries if may_keep_objects(entry)}
     return {id for id, group in groups.items() if group in unproven}

@@ -346,4 +346,8 @@ def _text(error: BaseException) -> str:
         tried = _TRIED.search(str(error.os_error))
         host, port = tried.groups() if tried else (error.host, error.port)
         return f"connect {_code(error)} {host}:{port}"
+    if isinstance(error, aiohttp.ServerDisconnectedError):
+        return "socket hang up"
+    if isinstance(error, OSError) and error.errno == errno.ECONNRESET:
+        return "read ECONNRESET"
     return str(error) or type(error).__name__
