@@ -264,3 +264,17 @@ async def test_a_websocket_whose_path_does_not_come_is_closed(open_flow: OpenFlo
     ):
         with pytest.raises(websockets.InvalidStatus):
             await websockets.connect(f"ws://127.0.0.1:{flow.http_port}/never")
+
+
+@pytest.mark.asyncio
+async def test_a_closed_connection_has_the_text_of_nodejs(open_flow: OpenFlow) -> None:
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        await reader.readuntil(b"\r\n\r\n")
+        writer.close()
+
+    async with await asyncio.start_server(serve, "127.0.0.1", 0) as listening:
+        at = listening.sockets[0].getsockname()[1]
+        async with open_flow(ask(f"http://127.0.0.1:{at}/", senderr=True)) as flow:
+            flow.run.send("ask", {"payload": 1})
+            (caught,) = await flow.received()
+    assert caught["error"]["message"] == "RequestError: socket hang up"
