@@ -149,3 +149,14 @@ def test_checks_and_text_columns_warn_of_a_match_with_another_spelling():
     assert names_fw(check, table)
     assert '"other"' in where("fw = other").apply(table.assign(other="3.10"))[1][0]
     assert not where("fw = other").apply(table.assign(other="3.1"))[1]
+
+
+@pytest.mark.parametrize(
+    ("cells", "count"),
+    [('"12", " 12", "13"', 1), ('"49", "NA", "-"', 1), ('"49", "NA", "", null, " 50"', 0)],
+)
+def test_declared_text_that_merges_by_spaces_or_as_missing_warns(cells, count):
+    rows = ", ".join(f'{{"n": 1, "c": {cell}}}' for cell in cells.split(", "))
+    reading = read(f"[{rows}]", format="json")
+    assert reading.frame["c"].dtype.kind in "if"
+    assert len([text for text in reading.warnings if 'Column "c"' in text]) == count

@@ -295,6 +295,8 @@ def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) 
     groups = cells.append_column("key", keys).group_by("value").aggregate(ends)
     merged = groups.filter(pc.not_equal(groups["key_min"], groups["key_max"])).sort_by("value")
     if not len(merged):
+        if is_strict:
+            typed.rule.caveat = typed.rule.caveat or _spacing_or_marker_caveat(column, typed)
         return typed
     pair = f"{quoted(merged['text_min'][0])} and {quoted(merged['text_max'][0])}"
     advice = f"Set the column type to text or {typed.rule.kind}"
@@ -303,6 +305,21 @@ def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) 
         return replace(_as_text(column), remark=remark)
     typed.rule.caveat = typed.rule.caveat or f"has {pair}, {SAME_NUMBER}. {advice}"
     return typed
+
+
+def _spacing_or_marker_caveat(column: Column, typed: TypedColumn) -> str:
+    """Return a caveat if strings merge that differ in outer spaces, or that all mean "missing"."""
+    cells = pa.table({"value": typed.values, "text": column.texts})
+    cells = cells.filter(matches(column.texts, r"\S"))
+    groups = cells.group_by("value").aggregate([("text", "min"), ("text", "max")])
+    merged = groups.filter(pc.not_equal(groups["text_min"], groups["text_max"])).sort_by("value")
+    if typed.misfit_count:  # those cells have their own warning
+        merged = merged.drop_null()
+    if not len(merged):
+        return ""
+    pair = f'"{merged["text_min"][0]}" and "{merged["text_max"][0]}"'
+    outcome = f"the same {typed.rule.kind}" if merged["value"][0].is_valid else "empty cells"
+    return f"has {pair}, which became {outcome}. Set the column type to text or {typed.rule.kind}"
 
 
 def _misfit_rows(name: str, typed: TypedColumn, cells: Cells) -> BadRows:

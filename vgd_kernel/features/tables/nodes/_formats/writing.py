@@ -268,12 +268,12 @@ def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
     """
     from pyarrow import parquet
 
-    parts = re.split(r"\d+", target.name)
-    is_series = re.search(r"\d{4}|0\d|(?<![a-zA-Z\d])\d", target.name)
-    if style.format != "parquet" or not is_series or target.name.startswith("."):
+    split = re.compile(r"\d{4,}|0\d+|(?<![a-zA-Z\d])\d+").split
+    parts = split(target.name)
+    if style.format != "parquet" or len(parts) == 1 or target.name.startswith("."):
         return []
     series = target.parent.glob("*".join(map(glob.escape, parts)))
-    earlier = (x for x in series if x.name < target.name and re.split(r"\d+", x.name) == parts)
+    earlier = (x for x in series if x.name < target.name and split(x.name) == parts)
     with suppress(OSError, pa.ArrowInvalid):
         if (before := max(earlier, default=None)) and guard.allows_path(before):
             old, new = (parquet.read_schema(path) for path in (before, target))
