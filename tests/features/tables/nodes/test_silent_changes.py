@@ -261,6 +261,60 @@ def test_a_format_without_colons_reads_two_offsets():
     assert [each.astimezone(datetime.UTC).hour for each in table["s"].to_pylist()] == [0, 1]
 
 
+def make_database(name, rows):
+    with closing(sqlite3.connect(name)) as database:
+        database.executescript(
+            "CREATE TABLE t (net DECIMAL(10,2), ok BOOLEAN, day DATE, note TEXT);"
+            f"INSERT INTO t VALUES {rows}"
+        )
+
+
+@pytest.mark.parametrize("row", ["(19.9, 1, '2024-01-31', NULL)", "(NULL, NULL, NULL, NULL)"])
+@pytest.mark.parametrize(
+    ("keep_types", "types"),
+    [
+        (True, ["decimal128(10, 2)", "bool", "date32[day]", "string"]),
+        (False, ["double", "int64", "timestamp[us]", "string"]),
+    ],
+)
+def test_sqlite_columns_have_the_same_types_every_day(row, keep_types, types):
+    make_database("a.db", f"{row}, {row}")
+    flow = Flow()
+    flow.read_table("a.db", keep_types=keep_types).write_table("b.parquet")
+    with flow.run() as run:
+        run.wait()
+    table = parquet.read_table("b.parquet")
+    assert [str(x).removeprefix("large_") for x in table.schema.types] == types
+    Path("b.parquet").unlink()
+    exec(flow.to_python(), {"__name__": "__main__"})
+    assert parquet.read_table("b.parquet").to_pylist() == table.to_pylist()
+
+
+@pytest.mark.parametrize("net", [1.005, 123456789.5, math.inf])
+def test_sqlite_values_that_do_not_fit_their_declared_type_stay(net):
+    make_database("a.db", f"({str(net).replace('inf', '9e999')}, 2, NULL, NULL)")
+    result = read_table("a.db", Options(keeps_types=True))
+    assert (result.frame["net"][0], result.frame["ok"][0]) == (net, 2)
+    assert sum("is declared as" in x for x in result.warnings) == 2
+    assert sum("was not kept" in x for x in read_table("a.db", Options()).notes) == 1
+
+
+@pytest.mark.parametrize("last", ["0", "NULL"])
+def test_sqlite_booleans_export_to_pandas(last):
+    with closing(sqlite3.connect("a.db")) as database:
+        database.executescript(f"CREATE TABLE t (ok BOOLEAN); INSERT INTO t VALUES (1), ({last})")
+    flow = Flow()
+    flow.read_table("a.db", keep_types=True).write_table("b.parquet")
+    exec(flow.to_python("pandas"), {"__name__": "__main__"})
+    assert parquet.read_table("b.parquet").schema.types == [pa.bool_()]
+
+
+def test_an_empty_sqlite_text_column_takes_the_type_of_the_other_files():
+    make_database("a.db", "(1, 1, NULL, NULL)")
+    make_database("b.db", "(1, 1, NULL, '12')")
+    assert read_table("*.db", Options()).frame["note"][1] == 12
+
+
 def test_a_sqlite_date_stays_a_date_with_keep_types():
     with closing(sqlite3.connect("a.db")) as database:
         database.executescript(

@@ -225,8 +225,12 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     rule, column = reading.rules[name], reading.frame[name]
     if rule.doubt:
         raise TableError(f'column "{name}" can be read in two ways. Choose one.', field=rule.doubt)
-    if options.types.get(name) and isinstance(column.dtype, pd.ArrowDtype):
+    is_sqlite = reading.guesses["format"] == "sqlite"
+    is_typed = options.types.get(name) or (is_sqlite and "decimal" in str(column.dtype))
+    if is_typed and isinstance(column.dtype, pd.ArrowDtype):
         raise TableError(f'plain pandas has no type for column "{name}". Use to_python("flow").')
+    if is_sqlite and rule.kind == "native" and column.dtype.kind == "b":
+        code += ".map({None: None, 0: False, 1: True}.__getitem__).astype(object)"
     if rule.kind == "native" or (rule.has_own_values and rule.kind != "text"):
         kinds = _KINDS.get(column.dtype.kind)
         return f"as_values({code}, {', '.join(map(literal, kinds))})" if kinds else code

@@ -137,7 +137,7 @@ def read_file(source: Source, options: Options) -> Reading:
         values = typed.pop(name).values
         if at in used:
             series[name] = to_series(values)  # else a margin, or a separator at the end of rows
-            is_set = is_declared or options.types.get(name) == "text"
+            is_set = is_declared or name in reading.empty_texts or options.types.get(name) == "text"
             if is_set and series[name].dtype == object and not series[name].count():
                 series[name] = as_strings(series[name])
         if len(cells.rows) > _LARGE_ROWS:

@@ -145,6 +145,7 @@ class Reading:
         notes: Sentences about deliberate omissions and changes.
         warnings: Sentences about invalid or ambiguous data.
         rules: Parsing rules by column.
+        empty_texts: The columns without values that the source declares as text.
         spellings: By column, the distinct strings of declared text that was converted.
         styles: By column of a CSV file, the `spelling_styles` of guessed floats.
         zeros: The `zero_notes` of the table.
@@ -163,6 +164,7 @@ class Reading:
     warnings: list[str] = field(default_factory=list)
     rules: dict[str, Rule] = field(default_factory=dict)
     spellings: dict[str, Any] = field(default_factory=dict)
+    empty_texts: set[str] = field(default_factory=set)
     styles: dict[str, set[int | str]] = field(default_factory=dict)
     zeros: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)

@@ -17,6 +17,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.cells import (
     TEXT,
     Cells,
+    Column,
     column_of,
     text_of,
     unique_names,
@@ -280,6 +281,7 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         )
     by_column = zip(*rows, strict=True) if rows else [()] * len(names)
     columns = [column_of(*each, is_exact=True) for each in zip(names, by_column, strict=True)]
+    changed = []
     for column in columns:
         stored = declared.get(column.name, "").upper()
         kind = next((kind for word, kind in _DECLARED.items() if word in stored), None)
@@ -287,10 +289,51 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         if re.match(r"(DECIMAL|NUMERIC) *\(\d+, *[1-9]", stored):
             with suppress(pa.ArrowInvalid):  # SQLite stores 5.00 as an integer
                 column.values = column.values and column.values.cast(kind)
-        is_day = stored == "DATE" and options.keeps_types and column.name not in options.types
-        if is_day and column.values is None and column.texts is not None:
-            with suppress(pa.ArrowInvalid):  # SQLite does not enforce the type
-                column.values, column.texts = column.texts.cast(pa.date32()), None
+        exact = None if column.name in options.types else _exact_type(stored)
+        if exact and not options.keeps_types:
+            changed.append(column.name)
+        elif exact and not _convert_exactly(column, exact):
+            reading.warnings.append(
+                f"Column {quoted(column.name)} is declared as {stored}, but not all its values fit "
+                "that type, so they were read as they are stored."
+            )
         if kind and column.texts is not None and column.texts.null_count == len(rows):
             column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])
+        is_declared_text = not kind and re.search("CHAR|CLOB|TEXT", stored)
+        is_empty = column.values is None and getattr(column.texts, "null_count", -1) == len(rows)
+        if is_declared_text and is_empty:
+            reading.empty_texts.add(column.name)
+    if changed:
+        reading.notes.append(
+            f"The declared type (DECIMAL, BOOLEAN or DATE) of {listed(changed, 50)} was not kept. "
+            f"To keep it, turn on {KEEP_TYPES}."
+        )
     return Cells(columns, range(1, len(rows) + 1), decimal=".")
+
+
+def _exact_type(declared: str) -> Any:
+    """Return the Arrow type of a declared type that SQLite stores as another one, or None."""
+    if match := re.fullmatch(
+        r"(?:DECIMAL(?: REAL)?|NUMERIC) *\( *(\d+) *(?:, *(\d+) *)?\)", declared
+    ):
+        precision, scale = int(match[1]), int(match[2] or 0)
+        return pa.decimal128(precision, scale) if max(scale, 1) <= precision <= 38 else None
+    return {"BOOL": pa.bool_(), "BOOLEAN": pa.bool_(), "DATE": pa.date32()}.get(declared)
+
+
+def _convert_exactly(column: Column, kind: Any) -> bool:
+    """Convert a column if all its values fit the type, which SQLite does not enforce."""
+    cells = column.objects or ()
+    try:
+        if kind == pa.date32():
+            values = pa.array([None if x == "" else x for x in cells], TEXT).cast(kind)
+        elif kind == pa.bool_():
+            values = pa.array([{None: None, 0: False, 1: True}[x] for x in cells], kind)
+        elif {*map(type, cells)} <= {int, float, type(None)}:
+            values = pa.array([None if x is None else Decimal(repr(x)) for x in cells], kind)
+        else:
+            return False
+    except (pa.ArrowException, KeyError, TypeError):
+        return False
+    column.values, column.texts, column.objects = pa.chunked_array([values]), None, None
+    return True
