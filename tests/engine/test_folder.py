@@ -696,6 +696,7 @@ async def test_an_edit_reloads_only_the_module_and_its_importers(
     monkeypatch.syspath_prepend(root)
     (root / "rates.py").write_text("RATE = 1")
     (root / "prices.py").write_text("from rates import RATE")
+    (root / "own_code.py").write_text("# no rates\ndef scale(prices): pass")
     node = python("prices.RATE", "import prices")
     try:
         import own_code
@@ -707,7 +708,7 @@ async def test_an_edit_reloads_only_the_module_and_its_importers(
         monkeypatch.setattr(sys.modules["__main__"], "prices", prices, raising=False)
         os.utime(root / "rates.py", (time.time() + 1,) * 2)
         flow = await launch("", node, shares_modules=True)
-        assert (await flow.ask(), "your own prices" in flow.logs[0]) == (2, True)
+        assert (await flow.ask(), "Rerun your imports of prices" in flow.logs[0]) == (2, True)
         assert sys.modules["own_code"] is own_code
     finally:
         for name in ("own_code", "rates", "prices"):

@@ -190,7 +190,9 @@ assert flow.call({})["payload"] == 3
 file.write_text("RATE = 4")
 os.utime(file, (time.time() + 4,) * 2)
 shell.run_cell("pass")
-assert flow.call({})["payload"] == shell.user_ns["shop"].RATE == 4
+with flow.run() as run:
+    assert ["importlib.reload(shop)" in line.text for line in run.logs()] == [True], run.logs()
+assert shell.user_ns["shop"].RATE == 3
 """
 
 

@@ -3,20 +3,23 @@
 Runs in such a folder share its modules with the user's code. Other runs have `folder_modules`.
 """
 
+import ast
 import importlib
 import os
-import re
 import sys
 import threading
 import time
 import traceback
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from functools import cache
 from importlib.util import cache_from_source
 from pathlib import Path
 from types import FunctionType, ModuleType
 
+from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.system import patches
+
+_ANY_MODULE = "*"
 
 
 def stamp_of(file: Path) -> tuple[int, int] | None:
@@ -65,21 +68,19 @@ class SharedModules:
             for cached in file.parent.glob(f"__pycache__/{file.stem}.*.pyc"):
                 cached.unlink(missing_ok=True)
         importlib.invalidate_caches()
-        # %autoreload has already handled these before the cell, but not their importers
-        reloaded = [
-            files[name]
-            for name, (_, current_s) in self._seen.items()
-            if name in files and _modified_s(files[name]) > current_s
-        ]
-        is_current = _autoreload(_with_importers(files, [*edited, *reloaded]))
+        is_current = not edited or _autoreload([name for name in files if files[name] in edited])
         stale = [] if is_current else _with_importers(files, edited)
+        self._warn_of_importers({n: f for n, f in files.items() if n not in stale}, warn)
         if "joblib" in sys.modules:
             self._refresh_workers(files.values())
         replaced_modules.update(stale)
         for name in stale:
             sys.modules.pop(name, None)
         for name in sorted(_held_by_user().intersection(stale)) if stale else ():
-            warn(f"An edit has outdated your own {name}. To get the new code, rerun its imports.")
+            warn(
+                f"After the edit of {edited[0].name}, the flow imports the module {name} again, "
+                f"but your own code still has the old one. Rerun your imports of {name}."
+            )
         self._seen, self._count = {}, 0
         self.note_imports()
 
@@ -92,6 +93,21 @@ class SharedModules:
                     f"Run: import importlib, {name}; importlib.reload({name})"
                 )
         self.note_imports()
+
+    def _warn_of_importers(self, files: Mapping[str, Path], warn: Callable[[str], None]) -> None:
+        """Name the importers of modules that the user or ``%autoreload`` has reloaded."""
+        seen = {name: self._seen[name] for name in files if name in self._seen}
+        reloaded = [files[n] for n, (_, at_s) in seen.items() if _modified_s(files[n]) > at_s]
+        importers = [
+            name
+            for name in _with_importers(files, reloaded)
+            if files[name] not in reloaded and name in seen and seen[name][0] is _spec_of(name)
+        ]
+        if importers:
+            warn(
+                f"{reloaded[0].name} was reloaded, but not {', '.join(importers)}. Values that "
+                f"they copied from it are old; if needed, call importlib.reload({importers[0]})."
+            )
 
     def _refresh_workers(self, imported: Iterable[Path]) -> None:
         """Replace joblib's workers after an edit, also of a module that only they import."""
@@ -154,19 +170,12 @@ def _autoreload(names: Sequence[str]) -> bool:
     """Let ``%autoreload`` update modules if it tracks them; it loses those that are replaced."""
     try:
         magics = sys.modules["IPython"].get_ipython().magics_manager.registry["AutoreloadMagics"]
-        reloader = magics._reloader
+        is_tracked = all(name in magics._reloader.modules_mtimes for name in names)
     except (KeyError, AttributeError):
         return False
-    if not names or not all(name in reloader.modules_mtimes for name in names):
-        return False
-    magics.autoreload("")
-    superreload = sys.modules[type(reloader).__module__].superreload
-    try:
-        for name in names if len(names) > 1 else ():  # sys.modules has importers last
-            superreload(sys.modules[name], importlib.reload, reloader.old_objects)
-    except Exception:  # noqa: BLE001 - the flow's own import reports it
-        return False
-    return True
+    if is_tracked:
+        magics.autoreload("")
+    return is_tracked
 
 
 def _spec_of(name: str) -> object:
@@ -179,15 +188,34 @@ def _modified_s(file: Path) -> float:
 
 
 def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[str]:
-    """Return the edited modules, the rest of their packages, and all that may import those."""
+    """Return the edited modules, the rest of their packages, and all that import those."""
     if not edited:
         return []
-    words: dict[str, set[str]] = {}
+    imports: dict[str, set[str]] = {}
     for name, file in files.items():
-        text = file.read_text("utf-8", "replace") if file.is_file() else ""
-        words.setdefault(name.partition(".")[0], set()).update(re.findall(r"\w+", text))
+        imports.setdefault(name.partition(".")[0], set()).update(_imports_of(file))
     stale = {name.partition(".")[0] for name, file in files.items() if file in edited}
-    stale |= {"import_module", "__import__"}
-    while importers := {top for top in words.keys() - stale if words[top] & stale}:
+    stale.add(_ANY_MODULE)
+    while importers := {top for top in imports.keys() - stale if imports[top] & stale}:
         stale |= importers
     return [name for name in files if name.partition(".")[0] in stale]
+
+
+def _imports_of(file: Path) -> Iterator[str]:
+    """Yield the top-level modules that a file imports; `_ANY_MODULE` if it computes a name."""
+    try:
+        tree = parse_python(file.read_bytes())
+    except (OSError, SyntaxError, ValueError):  # not source, or edited and so stale anyway
+        return
+    for node in ast.walk(tree):
+        match node:
+            case ast.Import(names):
+                yield from (alias.name.partition(".")[0] for alias in names)
+            case ast.ImportFrom(str(module), _, 0):
+                yield module.partition(".")[0]
+            case ast.Call(
+                ast.Name("import_module" | "__import__") | ast.Attribute(_, "import_module"),
+                [name, *_],
+            ):
+                is_fixed = isinstance(name, ast.Constant)
+                yield str(ast.literal_eval(name)).partition(".")[0] if is_fixed else _ANY_MODULE
