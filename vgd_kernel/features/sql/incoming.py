@@ -171,10 +171,7 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
             payload = [payload]
         if not is_table(payload):
             raise MessageError("msg.payload must be one table, a list of objects or one row.")
-        table = _incoming(database.table, payload, dialect)
-        if dialect == "postgresql" and "DECIMAL" in table.columns.values():
-            table = table._replace(columns=table.columns | _declared_decimals(payload))
-        return Bound([], [table])
+        return Bound([], [_incoming(database.table, payload, dialect)])
     is_object = isinstance(payload, Mapping)
     tables = [
         _incoming(
@@ -230,26 +227,6 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
     losses += [text for x, array in arrays.items() for text in json_losses(x, array)]
     return Incoming(name, columns, [*zip(*cells, strict=True)], is_optional, zones, losses=losses)
-
-
-def _declared_decimals(table: Any) -> dict[str, str]:
-    """Return the SQL types of Arrow decimal columns; Python's decimals have no fixed scale."""
-    import pyarrow
-
-    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared
-
-    types: dict[Any, Any] = {}
-    if hasattr(table, "itertuples"):
-        types = {x: getattr(y, "pyarrow_dtype", None) for x, y in as_declared(table).dtypes.items()}
-    elif isinstance(table, pyarrow.Table):
-        types = dict(zip(table.column_names, table.schema.types, strict=True))
-    elif hasattr(type(table), "collect_schema"):
-        return _declared_decimals(to_eager(table.clear()).to_arrow())
-    return {
-        str(name): f"DECIMAL({max(38, type.precision)}, {type.scale})"  # room for larger amounts
-        for name, type in types.items()
-        if type is not None and pyarrow.types.is_decimal(type) and type.scale >= 0
-    }
 
 
 def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:

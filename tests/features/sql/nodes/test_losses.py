@@ -161,27 +161,6 @@ def test_exact_decimals_return_from_postgresql_as_decimals(stack, url):
     assert all(map(pa.types.is_decimal, result.schema.types))
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("convert", [pa.table, from_arrow, pl.from_arrow])
-def test_postgresql_gets_the_declared_scale_and_warns_of_rounding(stack, url, convert):
-    desk = Desk(stack, engine="server", credentials={"url": url})
-    live = desk.start("", table=f"{desk.table}_net")
-    call(live, payload=convert(pa.table({"net": pa.nulls(1, pa.decimal128(9, 3))})))
-    stored = desk.rows("SELECT * FROM @_net", output="dataframe", exact_decimals=True)
-    assert to_arrow(as_declared(stored)).schema.types == [pa.decimal128(38, 3)]
-    call(live, payload=convert(pa.table({"net": [Decimal("1.0005")]})))
-    assert "may round" in str([line.text for line in live.logs()])
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize("convert", [list, pd.DataFrame])
-def test_python_decimals_fix_no_scale_in_postgresql(stack, url, convert):
-    desk = Desk(stack, engine="server", credentials={"url": url})
-    for net in ("1.5", "12.125"):
-        desk.ask("", convert([{"net": Decimal(net)}]), table=f"{desk.table}_net")
-    assert [x["net"] for x in desk.rows("SELECT * FROM @_net")] == [1.5, 12.125]
-
-
 @pytest.mark.parametrize(("dtype", "count"), [("float32", 0), ("float64", 1)])
 def test_single_precision_rounds_only_doubles(dtype, count):
     table, database = (
