@@ -7,7 +7,7 @@ A document is a dict, so that every node can work on it::
 ``source`` says where it came from and is its identity in a store. A *passage* is a document that a
 search returned; it also has ``citation``, ``distance`` and ``score``.
 
-The services block: nodes call them on a dedicated thread, never on the event loop.
+The services' methods block, so nodes call them on a dedicated thread, never on the event loop.
 """
 
 import re

@@ -30,7 +30,7 @@ _NAMES_SHOWN = 4
 
 @dataclass(slots=True)
 class Holding:
-    """The data of one node or tab. Each text fits after "it would lose".
+    """The data of one node or tab. Each text completes the sentence "It would lose …".
 
     Attributes:
         within: Its id, and the ids of the subflow instances and the tab around it.

@@ -14,7 +14,7 @@ _SHORTEST_WORD = 4
 
 
 def masked(value: Any, secrets: Collection[str]) -> Any:
-    """Return a JSON value without some secrets.
+    """Return a JSON value with the listed secrets masked.
 
     >>> masked({"text": ["pin 4711, row 47110"]}, ["4711"])
     {'text': ['pin [secret], row 47110']}
@@ -32,6 +32,6 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
 
 
 def masked_output(output: Mapping[str, Any], secrets: Collection[str]) -> dict[str, Any]:
-    """Return a cell's output, or the content of a kernel's message, without some secrets."""
+    """Return a cell's output, or a kernel message's content, with the listed secrets masked."""
     keys = [key for key in _CONTENT if secrets and key in output]
     return {**output, **{key: masked(output[key], secrets) for key in keys}}

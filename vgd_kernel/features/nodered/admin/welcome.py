@@ -1,4 +1,4 @@
-"""``GET /``: the welcome page for programs, and for browsers if the editor is disabled."""
+"""``GET /``: a welcome page, unless a browser asks and the editor is enabled."""
 
 from __future__ import annotations
 

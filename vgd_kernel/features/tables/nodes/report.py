@@ -174,7 +174,7 @@ def part_of(node: Report, msg: Mapping[str, Any], sender: str, name: str) -> Par
 
 
 def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s: float) -> str:
-    """Return the page of some parts."""
+    """Return the report page that shows these parts."""
     from vgd_kernel.features.tables.nodes._page.page import page_html  # heavy
 
     return page_html(

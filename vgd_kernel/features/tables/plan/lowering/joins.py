@@ -40,7 +40,7 @@ SORTED_JOIN_ROWS = 1_000_000
 
 
 def lower_append(step: TableStep, *tables: Query) -> Query:
-    """Return the query for tables one below the other."""
+    """Return the query that concatenates the rows of tables."""
     kinds: dict[str, pl.DataType] = {}
     for table in tables:
         for name, kind in table.build().collect_schema().items():
