@@ -118,6 +118,50 @@ def test_the_calls_of_one_cell_keep_their_own_jobs(session, code):
     assert [session.value_of(id) for id in session.jobs()] == ["two"] * 3
 
 
+@pytest.mark.parametrize(
+    "call",
+    [
+        'vgd.Flow.load(f"{r}.flow.json").schedule(60)',
+        'vgd.Flow.load(f"{r}/rides.flow.json").schedule(60)',
+        'vgd.schedule(f"{r}.flow.json", 60)',
+        "built(r).schedule(60, name=r)",
+        "built(r).schedule(60, parameters=dict(city=r))",
+    ],
+)
+def test_a_new_first_item_of_a_loop_does_not_take_the_only_job(session, call):
+    for region in ("north", "south"):
+        named = vgd.Flow(region)
+        named.inject().debug(id="out", name=region)
+        named.save(f"{region}.flow.json")
+        Path(region).mkdir()
+        built(region).save(f"{region}/rides.flow.json")
+    session.run(f"for r in ['south']:\n    {call}")
+    (south,) = session.jobs()
+    for _ in range(2):
+        session.run(f"for r in ['north', 'south']:\n    {call}")
+        assert [session.value_of(id) for id in session.jobs()] == ["south", "north"]
+        assert next(iter(session.jobs())) == south
+
+
+def test_a_call_keeps_its_job_only_while_the_name_or_the_file_stays(session):
+    for file in "abc":
+        built(file).save(f"{file}.flow.json")
+    session.run('vgd.schedule("a.flow.json", 60)')
+    (id,) = session.jobs()
+    session.run('vgd.schedule("a.flow.json", 60, name="daily")')
+    session.run('vgd.schedule("b.flow.json", 60, name="daily")')
+    assert session.ids() == {"daily": id}
+    session.run('vgd.schedule("c.flow.json", 60)')
+    assert [session.value_of(each) for each in session.jobs()] == ["b", "c"]
+
+
+def test_a_job_recorded_by_its_flow_s_name_is_matched_once_the_flow_has_a_file(session):
+    session.run('flow.schedule(60, name="a")')
+    (id,) = session.jobs()
+    session.run('flow.save("own.flow.json"); flow.schedule(60, name="b")')
+    assert session.ids() == {"b": id}
+
+
 def test_jobs_of_one_name_are_told_apart_by_their_arguments(session, caplog):
     loop = 'for c in {}:\n    built(c + "{}").schedule({}, parameters=dict(city=c))'
     session.run(loop.format(["oslo", "rome"], 1, 60))

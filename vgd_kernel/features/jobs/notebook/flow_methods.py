@@ -24,6 +24,7 @@ from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.system.paths import relative_path
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.exporting import Workflow
@@ -85,7 +86,10 @@ class FlowJobs(BaseFlow):
         self.settle()
         self._with_snapshots(required=True)  # refuse before a server is started
         server = connect(space=space)
-        submission = Submission(server, space, self.name, plan, replace=replace)
+        own_file = (
+            [relative_path(self.path, Path.cwd())] if self.path and self._has_own_file else []
+        )
+        submission = Submission(server, space, [*own_file, self.name], plan, replace=replace)
         ids = None
         if submission.previous or submission.is_interactive:
             own_files = list(self._generated_files(()).all_own())

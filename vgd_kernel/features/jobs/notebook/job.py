@@ -90,7 +90,7 @@ def schedule(
     """
     plan = plan_of(when, parameters, name, timezone, into, fields)
     server = connect(space=space) if space else connect()
-    submission = Submission(server, space, str(target), plan, replace=replace)
+    submission = Submission(server, space, [str(target)], plan, replace=replace)
     path = job_target(server, target, space, [files] if isinstance(files, str | Path) else files)
     return scheduled(submission.send(path, is_named=bool(name)), space)
 

@@ -11,7 +11,7 @@ import json
 import logging
 import re
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -31,6 +31,7 @@ _WORD = re.compile(r"""(?<=["'])[^"'\n]+(?=["'])|\b\d+\b""")
 """Matches strings and numbers in both Python and JSON."""
 
 _CALL = re.compile(r"^(?!\s*#).*\bschedule\(", re.MULTILINE)
+_CALL_IN_LOOP = re.compile(r"\bfor\b.*(?:\n+[ \t].*)*\bschedule\(|\bschedule\(.*\bfor\b")
 
 _FOLDER = "scheduled-jobs"
 _SESSION = uuid4().hex
@@ -63,11 +64,15 @@ class Receipt:
 class ScheduleCall:
     """One ``schedule()`` call in a cell of an interactive kernel."""
 
-    def __init__(self, cell: Cell, space: str, target: str, plan: Mapping[str, Any]) -> None:
-        """``target`` is a file or the name of a flow, and ``plan`` has the job's other fields."""
+    def __init__(
+        self, cell: Cell, space: str, targets: Sequence[str], plan: Mapping[str, Any]
+    ) -> None:
+        """``targets`` has the file, the flow's name or both, and ``plan`` has the other fields."""
         self._cell, self._key, self._space = cell, _key_of(cell), space
         self._settings = sorted(plan)
-        arguments = plan["name"], target, plan["parameters"], plan["trigger"]
+        self._has_name = bool(plan["name"])
+        self._targets = {digest(json.dumps(each, ensure_ascii=False)) for each in targets}
+        arguments = plan["name"], targets[0], plan["parameters"], plan["trigger"]
         texts = [json.dumps(each, default=repr, ensure_ascii=False) for each in arguments]
         self._arguments = [digest(text) for text in texts]
         words = Counter(_WORD.findall(cell.source))
@@ -80,17 +85,22 @@ class ScheduleCall:
         self._files, self.receipts = list(stored), list(stored.values())
 
     @classmethod
-    def current(cls, space: str, target: str, plan: Mapping[str, Any]) -> ScheduleCall | None:
+    def current(
+        cls, space: str, targets: Sequence[str], plan: Mapping[str, Any]
+    ) -> ScheduleCall | None:
         """Return the running call, or None in a script or a notebook that runs unattended."""
         cell = running_cell()
-        return None if cell is None or cell.is_unattended else cls(cell, space, target, plan)
+        return None if cell is None or cell.is_unattended else cls(cell, space, targets, plan)
 
     def previous(self, jobs: Collection[str]) -> Receipt | None:
         """Return the receipt of this call's job, given the IDs of the jobs that exist."""
         receipts = [each for each in self.receipts if each.job not in self._scheduled]
         own = [each for each in receipts if each.cell == self._key]
-        if len(own) + len(self._scheduled) > 1 or self._cell.source.count("schedule(") > 1:
+        source = self._cell.source
+        can_repeat = source.count("schedule(") > 1 or _CALL_IN_LOOP.search(source)
+        if can_repeat or len(own) + len(self._scheduled) > 1:
             own = [each for each in own if not self._is_of_another_call(each, len(own))]
+        own = [each for each in own if self._shares_name_or_target(each)]
         best = max(own or self._orphans(receipts), key=self._similarity, default=None)
         if best is not None and best.job not in jobs:  # the job was deleted
             self._forget(best)
@@ -105,7 +115,13 @@ class ScheduleCall:
         return self._equal_arguments(receipt), -receipt.position
 
     def _equal_arguments(self, receipt: Receipt) -> list[bool]:
-        return [a == b for a, b in zip(self._arguments, receipt.arguments, strict=True)]
+        equal = [a == b for a, b in zip(self._arguments, receipt.arguments, strict=True)]
+        equal[1] = receipt.arguments[1] in self._targets
+        return equal
+
+    def _shares_name_or_target(self, receipt: Receipt) -> bool:
+        name, target, *_ = self._equal_arguments(receipt)
+        return target or (name and self._has_name)
 
     def _is_of_another_call(self, receipt: Receipt, remaining: int) -> bool:
         """Return whether a later call of the cell, or another item of its loop, owns a job."""

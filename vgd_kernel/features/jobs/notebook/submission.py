@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -34,11 +34,17 @@ class Submission:
     """
 
     def __init__(
-        self, server: Client, space: str, subject: str, plan: Json, *, replace: bool | None
+        self,
+        server: Client,
+        space: str,
+        targets: Sequence[str],
+        plan: Json,
+        *,
+        replace: bool | None,
     ) -> None:
-        """``subject`` names the file or flow, and ``plan`` has the job's fields but its target."""
+        """``targets`` has the file, the flow's name or both, and ``plan`` has the other fields."""
         self._server, self._space, self._plan, self._replace = server, space, plan, replace
-        self._call = None if replace is False else ScheduleCall.current(space, subject, plan)
+        self._call = None if replace is False else ScheduleCall.current(space, targets, plan)
         self._jobs = [] if replace is False else server.jobs()
         ids = {job["id"] for job in self._jobs}
         self._receipt = self._call.previous(ids) if self._call else None
