@@ -155,6 +155,14 @@ def test_a_call_keeps_its_job_only_while_the_name_or_the_file_stays(session):
     assert [session.value_of(each) for each in session.jobs()] == ["b", "c"]
 
 
+def test_a_renamed_flow_keeps_its_job(session):
+    code = "renamed = vgd.Flow({!r})\nrenamed.inject().debug()\nrenamed.schedule(60)"
+    session.run(code.format("draft"))
+    (id,) = session.jobs()
+    session.run(code.format("final"))
+    assert list(session.jobs()) == [id]
+
+
 def test_a_job_recorded_by_its_flow_s_name_is_matched_once_the_flow_has_a_file(session):
     session.run('flow.schedule(60, name="a")')
     (id,) = session.jobs()

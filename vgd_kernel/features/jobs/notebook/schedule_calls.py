@@ -70,7 +70,7 @@ class ScheduleCall:
         """``targets`` has the file, the flow's name or both, and ``plan`` has the other fields."""
         self._cell, self._key, self._space = cell, _key_of(cell), space
         self._settings = sorted(plan)
-        self._has_name = bool(plan["name"])
+        self._has_name, self._has_file = bool(plan["name"]), bool(Path(targets[0]).suffix)
         self._targets = {digest(json.dumps(each, ensure_ascii=False)) for each in targets}
         arguments = plan["name"], targets[0], plan["parameters"], plan["trigger"]
         texts = [json.dumps(each, default=repr, ensure_ascii=False) for each in arguments]
@@ -98,9 +98,10 @@ class ScheduleCall:
         own = [each for each in receipts if each.cell == self._key]
         source = self._cell.source
         can_repeat = source.count("schedule(") > 1 or _CALL_IN_LOOP.search(source)
-        if can_repeat or len(own) + len(self._scheduled) > 1:
+        if has_several := can_repeat or len(own) + len(self._scheduled) > 1:
             own = [each for each in own if not self._is_of_another_call(each, len(own))]
-        own = [each for each in own if self._shares_name_or_target(each)]
+        if has_several or self._has_file:  # otherwise the cell's only flow may have been renamed
+            own = [each for each in own if self._shares_name_or_target(each)]
         best = max(own or self._orphans(receipts), key=self._similarity, default=None)
         if best is not None and best.job not in jobs:  # the job was deleted
             self._forget(best)
