@@ -696,7 +696,7 @@ async def test_an_edit_reloads_only_the_module_and_its_importers(
     monkeypatch.syspath_prepend(root)
     (root / "rates.py").write_text("RATE = 1")
     (root / "prices.py").write_text("from rates import RATE")
-    (root / "own_code.py").write_text("# no rates\ndef scale(prices): pass")
+    (root / "own_code.py").write_text("# no rates\ndef load(prices): __import__(prices)")
     node = python("prices.RATE", "import prices")
     try:
         import own_code

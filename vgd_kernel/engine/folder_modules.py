@@ -256,7 +256,7 @@ class FolderModules:
         if home in self._folders[1:] and home not in (*first, *last):
             self._warn(
                 f"The module {name} is not in the flow's folder {own}, so it is imported from "
-                f"{home}. Move it next to the flow."
+                f"{home}, as a copy without your changes at run time. Move it next to the flow."
             )
         return home
 

@@ -19,8 +19,6 @@ from types import FunctionType, ModuleType
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.system import patches
 
-_ANY_MODULE = "*"
-
 
 def stamp_of(file: Path) -> tuple[int, int] | None:
     try:
@@ -148,8 +146,13 @@ def _held_by_user() -> set[str]:
     frames = (each for each, _ in traceback.walk_stack(frame)) if frame else ()
     scopes = [each.f_locals for each in frames if each.f_globals.get("__name__") == "__main__"]
     values = [x for scope in (vars(sys.modules["__main__"]), *scopes) for x in (*scope.values(),)]
+    return _modules_of(values)
+
+
+def _modules_of(values: Sequence[object]) -> set[str]:
+    """Return the names of the modules among some values, and those of functions and classes."""
     modules = {value.__name__ for value in values if type(value) is ModuleType}
-    return modules | {x.__module__ for x in values if type(x) in (FunctionType, type)}
+    return modules | {str(x.__module__) for x in values if type(x) in (FunctionType, type)}
 
 
 def _started_s() -> float:
@@ -193,16 +196,17 @@ def _with_importers(files: Mapping[str, Path], edited: Sequence[Path]) -> list[s
         return []
     imports: dict[str, set[str]] = {}
     for name, file in files.items():
-        imports.setdefault(name.partition(".")[0], set()).update(_imports_of(file))
+        values = tuple(getattr(sys.modules.get(name), "__dict__", {}).values())
+        held = (each.partition(".")[0] for each in _modules_of(values))  # also by a computed name
+        imports.setdefault(name.partition(".")[0], set()).update(_imports_of(file), held)
     stale = {name.partition(".")[0] for name, file in files.items() if file in edited}
-    stale.add(_ANY_MODULE)
     while importers := {top for top in imports.keys() - stale if imports[top] & stale}:
         stale |= importers
     return [name for name in files if name.partition(".")[0] in stale]
 
 
 def _imports_of(file: Path) -> Iterator[str]:
-    """Yield the top-level modules that a file imports; `_ANY_MODULE` if it computes a name."""
+    """Yield the top-level modules that a file imports by a fixed name."""
     try:
         tree = parse_python(file.read_bytes())
     except (OSError, SyntaxError, ValueError):  # not source, or edited and so stale anyway
@@ -215,7 +219,6 @@ def _imports_of(file: Path) -> Iterator[str]:
                 yield module.partition(".")[0]
             case ast.Call(
                 ast.Name("import_module" | "__import__") | ast.Attribute(_, "import_module"),
-                [name, *_],
+                [ast.Constant(str(module)), *_],
             ):
-                is_fixed = isinstance(name, ast.Constant)
-                yield str(ast.literal_eval(name)).partition(".")[0] if is_fixed else _ANY_MODULE
+                yield module.partition(".")[0]

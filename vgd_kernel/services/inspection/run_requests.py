@@ -89,7 +89,7 @@ def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
 
 def trace_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
-    """Return handlers of requests for traces. Every replica adds to the list of an answer."""
+    """Return handlers of requests for traces. The lists of all replicas are concatenated."""
 
     def follow() -> list[Any]:
         """Trace the messages that begin in the next `FOLLOW_S`."""
