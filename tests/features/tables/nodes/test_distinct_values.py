@@ -192,7 +192,7 @@ def test_a_query_gives_the_warnings_that_need_no_rows():
     ((_, warnings),) = lowering.collect(query_of(table, [(step, [])]), run).warnings
     assert warnings == step.apply(table)[1] != []
     step = AddColumn(column="x", mode="expression", expression="coalesce(at, utc)")
-    assert 'Column "at" is combined from times with and without' in step.apply(table)[1][0]
+    assert 'Column "utc" is combined from times with and without' in step.apply(table)[1][0]
     with pytest.raises(lowering.NotLowered):
         lowering.collect(
             query_of(TABLE[["big"]], [(CleanTable(rules=[{"action": "mean"}]), [])]), run
