@@ -221,7 +221,7 @@ def test_set_and_declared_types_hold_on_a_day_without_values():
             "INSERT INTO t VALUES (5, NULL, NULL);"
         )
     a, b, code = read("t.db", keeps_types=True).frame.dtypes
-    assert a == b == "float64"
+    assert a == b == pd.ArrowDtype(pa.decimal128(10, 2))
     assert isinstance(code, pd.StringDtype)
 
 
