@@ -160,3 +160,12 @@ def test_declared_text_that_merges_by_spaces_or_as_missing_warns(cells, count):
     reading = read(f"[{rows}]", format="json")
     assert reading.frame["c"].dtype.kind in "if"
     assert len([text for text in reading.warnings if 'Column "c"' in text]) == count
+
+
+def test_a_quotient_times_a_decimal_is_rounded_like_the_exact_product():
+    rows = [(minutes, Decimal(cents) / 100) for minutes in range(1, 121) for cents in range(20, 60)]
+    minutes, prices = zip(*rows, strict=True)
+    table = from_arrow(pa.table({"m": minutes, "p": pa.array(prices, pa.decimal128(8, 2))}))
+    step = AddColumn(column="due", mode="expression", expression="round(m / 60 * p, 2)")
+    exact = [(m * p / 60).quantize(Decimal("0.01"), "ROUND_HALF_UP") for m, p in rows]
+    assert step.apply(table)[0]["due"].tolist() == exact

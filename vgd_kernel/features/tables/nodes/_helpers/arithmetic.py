@@ -142,12 +142,18 @@ def integer_divisor(values: Any, has_gaps: bool = False) -> Any:
 
 
 def decimal_math(left: Any, sign: str, right: Any) -> Any:
-    """Calculate with two columns, or compare them, without rounding."""
+    """Calculate with two columns, or compare them, without rounding any exact value."""
     if (result := arrow_math(left, sign, right)) is not None:
         return result
     pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
     with decimal.localcontext(decimal.Context(100, traps=[])):  # 0 times infinity is empty
         cells = [None if a is None or b is None else apply_operator(a, sign, b) for a, b in pairs]
+    # a float such as 86 / 60 has only 15 reliable digits, and so has its product
+    short = decimal.Context(15, traps=[])
+    for side in (side for side in (left, right) if sign == "*" and side.dtype.kind == "f"):
+        for at, factor in enumerate(decimal_objects(side)):
+            if cells[at] is not None and short.plus(factor) != factor:
+                cells[at] = short.plus(cells[at])
     cells = [None if isinstance(x, decimal.Decimal) and x.is_nan() else x for x in cells]
     return pd.Series(cells, index=left.index, dtype=object)
 
