@@ -152,8 +152,8 @@ def decimal_math(left: Any, sign: str, right: Any) -> Any:
     short = decimal.Context(15, traps=[])
     for side in (side for side in (left, right) if sign == "*" and side.dtype.kind == "f"):
         for at, factor in enumerate(decimal_objects(side)):
-            if cells[at] is not None and short.plus(factor) != factor:
-                cells[at] = short.plus(cells[at])
+            if (product := cells[at]) is not None and short.plus(factor) != factor:
+                cells[at] = short.plus(product)
     cells = [None if isinstance(x, decimal.Decimal) and x.is_nan() else x for x in cells]
     return pd.Series(cells, index=left.index, dtype=object)
 
