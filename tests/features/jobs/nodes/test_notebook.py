@@ -22,12 +22,13 @@ Play = Callable[..., NodeOutcome]
 class FakeRunner:
     """Writes down what it is asked for; a notebook called ``bad`` fails."""
 
-    def __init__(self) -> None:
+    def __init__(self, together: tuple[str, ...] = ()) -> None:
+        """The notebooks in ``together`` finish only when all of them are running."""
+        self.together = together
+        self.barrier = asyncio.Barrier(len(together) or 1)
         self.asked: list[tuple[str, dict[str, Any]]] = []
         self.more: list[dict[str, Any]] = []
         self.steps = StepMemory()
-        self.at_once = 0
-        self.most = 0
 
     async def run(
         self,
@@ -40,11 +41,9 @@ class FakeRunner:
         self.asked.append((notebook.stem, {**(offered or {}), **parameters}))
         number = len(self.asked)
         self.more.append(more)
-        self.at_once += 1
-        self.most = max(self.most, self.at_once)
+        if notebook.stem in self.together:
+            await self.barrier.wait()
         await asyncio.sleep(0)
-        await asyncio.sleep(0)
-        self.at_once -= 1
         if notebook.stem == "bad":
             raise FlowError("cell 2 raised ValueError")
         cached = more["since"] == 0.0
@@ -121,15 +120,14 @@ async def begin(entries: list[dict[str, Any]], runner: FakeRunner, **environment
 
 @pytest.mark.asyncio
 async def test_a_step_waits_for_all_before_it_and_gets_their_results_by_name() -> None:
-    runner = FakeRunner()
+    runner = FakeRunner(together=("fit", "plot"))
     run = await begin(DIAMOND, runner)
     run.send("go", {})
-    assert await run.idle(60)
+    assert await run.idle(60), "side by side where the wires allow"
     names = [name for name, _ in runner.asked]
     assert names[0] == "load"
     assert sorted(names[1:3]) == ["fit", "plot"]
     assert names[3:] == ["report"], "once, for both"
-    assert runner.most == 2, "side by side where the wires allow"
     assert runner.asked[3][1] == {name: number for number, name in enumerate(names[:3], 1)}
     await run.stop()
 

@@ -209,7 +209,8 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
     is_cut_off = any(node.is_wired and not node.senders for node in upstream.values())
     if needed - runs.keys() or (is_cut_off and ctx.env(RESUMED_SINCE) == "inf"):
         settings.append(platform(ctx).run_id)  # this run began midway, after unknown work
-    stamps = await asyncio.to_thread(_stamps, files, folder_of(ctx.service).path.joinpath)
+    locate = folder_of(ctx.service).path.joinpath
+    stamps = await asyncio.to_thread(_stamps, files, locate) if files else []
     return [*sorted(map(str, runs.values())), *settings, *stamps]
 
 
