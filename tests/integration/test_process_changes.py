@@ -200,6 +200,38 @@ def test_a_run_and_autoreload_agree_on_an_edited_module(tmp_path):
     subprocess.run((sys.executable, "-c", AUTORELOAD), cwd=tmp_path, check=True)
 
 
+RELATIVE = """
+import importlib.util, pathlib, sys, time
+import vgd_kernel as vgd
+pathlib.Path("src").mkdir()
+pathlib.Path("src/mine.py").write_text("VALUE = 1")
+pathlib.Path("a/only.py").write_text("")
+flow = vgd.Flow()
+flow.inject(once=True).python('''
+import importlib.metadata, importlib.util, only, pathlib, time
+importlib.util.find_spec("missing"), list(importlib.metadata.distributions())
+pathlib.Path("working").touch()
+while pathlib.Path("working").exists():
+    time.sleep(0.01)
+''', run_in="thread")
+flow.save("a/relative.flow.json")
+sys.path.append("src")
+with flow.run() as run:
+    while not pathlib.Path("a/working").exists():
+        time.sleep(0.01)
+    try:
+        assert importlib.util.find_spec("only") is None
+    finally:
+        pathlib.Path("a/working").unlink()
+    assert [line.text for line in run.logs()] == []
+import mine
+"""
+
+
+def test_imports_of_a_node_do_not_change_what_the_user_finds(root):
+    subprocess.run((sys.executable, "-c", RELATIVE), cwd=root, check=True)
+
+
 LAZY = """
 import vgd_kernel as vgd
 flow = vgd.Flow()

@@ -21,7 +21,7 @@ def scope(monkeypatch):
 
 
 def test_a_patch_is_applied_once_and_undone_by_the_last_user(scope):
-    finder, before = object(), list(sys.meta_path)
+    finder, before, original = object(), list(sys.meta_path), sys.meta_path
     scope.apply(patches.import_finder, finder)
     assert sys.meta_path == before
     with scope:
@@ -30,6 +30,7 @@ def test_a_patch_is_applied_once_and_undone_by_the_last_user(scope):
             scope.apply(patches.import_finder, finder)
         during = list(sys.meta_path)
     assert (during, sys.meta_path) == ([finder, *before], before)
+    assert sys.meta_path is original
 
 
 def test_a_later_patch_of_other_code_stays_and_works(scope, monkeypatch, tmp_path):

@@ -37,6 +37,8 @@ from vgd_kernel.engine.folder_modules import (
     Aliases,
     FolderModules,
     RunFinder,
+    anchor_relative_entries,
+    find_module_spec,
     import_module,
     is_installation,
     path_for_child,
@@ -362,7 +364,7 @@ class RunFolder:
             patches.runs.apply(patches.audit_hook, _refuse_relative_paths)
         if self.modules is not None:
             patches.runs.apply(patches.import_finder, RunFinder)
-            patches.runs.apply(patches.importlib_functions, import_module, reload)
+            patches.runs.apply(patches.importlib_functions, import_module, reload, find_module_spec)
             self.aliases.prepare()
             patches.runs.apply(patches.spawn_search_path, path_for_child)
             separate_joblib()
@@ -370,6 +372,8 @@ class RunFolder:
     def path_to_open(self, name: str, mode: str) -> str:
         if self._directory != self._home:  # the code has changed its directory
             return name
+        if name in sys.path:  # `importlib.metadata` tries to open each entry as an archive
+            return os.path.join(self._outside, name)
         appends = "a" in mode or ("r" in mode and "+" in mode)
         path = self.locate(name, "append" if appends else "read" if "r" in mode else "write")
         here = thread_directory.directory()
@@ -441,6 +445,7 @@ class RunFolder:
         self.python_names()
         if self._is_shared:
             shared_modules(self.path).refresh(self.warn)
+        anchor_relative_entries(Path(self._outside))
         own = {self.path} if self._is_shared else {self.path, *self.former}
         for entry in sys.path if self._prints_warnings else ():
             place = Path(self._outside, entry)  # not resolved, like the paths of its modules

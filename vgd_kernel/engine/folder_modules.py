@@ -15,6 +15,7 @@ from __future__ import annotations
 import builtins
 import importlib
 import os
+import pkgutil
 import sys
 import threading
 import traceback
@@ -122,7 +123,7 @@ class SearchPath:
         self.folders = folders
         self.first: list[Path] = []
         self.last: list[Path] = []
-        self._home = Path(folders[1] if len(folders) > 1 else thread_directory.directory())
+        self.home = Path(folders[1] if len(folders) > 1 else thread_directory.directory())
         self._initial = self.of_process()
         self._seen = self._initial.copy()
         self.sys = _RunSys("sys")
@@ -130,7 +131,7 @@ class SearchPath:
 
     def of_process(self) -> list[str]:
         """Return the real `sys.path`, whose relative entries do not start at the flow's folder."""
-        return [entry and str(self._home / entry) for entry in map(str, sys.path)]
+        return [entry and str(self.home / entry) for entry in map(str, sys.path)]
 
     def update(self) -> bool:
         """Take over what the code has changed; return whether there was anything."""
@@ -163,6 +164,17 @@ class SearchPath:
         installed = list(filter(is_installation, sys.path))
         own = (self.folders[0], *self.last, *self.folders[1:])
         return list(dict.fromkeys(map(str, (*self.first, *installed, *own, *self.of_process()))))
+
+
+def anchor_relative_entries(home: Path) -> None:
+    """Resolve the relative entries of `sys.path` from a folder, unless Python has already done so.
+
+    The whole process keeps the first result, which must not depend on a flow's folder.
+    """
+    finders: dict[str, Any] = sys.path_importer_cache
+    for entry in map(str, sys.path):
+        if entry and entry not in finders and not Path(entry).is_absolute():
+            finders[entry] = pkgutil.get_importer(str(home / entry))
 
 
 def is_installation(entry: str) -> bool:
@@ -253,7 +265,12 @@ class FolderModules:
             return None
         if not own.is_dir():
             return own  # the import fails, instead of taking another flow's module
-        if home in self._folders[1:] and home not in (*first, *last):
+        if home / name == own and home not in (*first, *last):
+            self._warn(
+                f"{name} is the flow's own folder, so its modules are imported as copies without "
+                f"your changes at run time. Import them without the prefix {name}."
+            )
+        elif home in self._folders[1:] and home not in (*first, *last):
             self._warn(
                 f"The module {name} is not in the flow's folder {own}, so it is imported from "
                 f"{home}, as a copy without your changes at run time. Move it next to the flow."
@@ -450,6 +467,19 @@ def reload(original: Callable[..., ModuleType], /, module: ModuleType) -> Module
     return module
 
 
+def find_module_spec(
+    original: Callable[..., machinery.ModuleSpec | None], /, name: str, package: str | None = None
+) -> machinery.ModuleSpec | None:
+    """Wrap `importlib.util.find_spec`, so that it takes no alias for a module."""
+    absolute = resolve_name(name, package) if package else name
+    if absolute not in _alias_users or _modules_with(absolute):
+        return original(name, package)
+    if module := _process_module(absolute, may_import=False):
+        return module.__spec__
+    parent = absolute.rpartition(".")[0]
+    return _process_spec(absolute, _behind_alias(parent) if parent else None)
+
+
 def _behind_alias(name: str) -> ModuleType:
     """Import the current run's module; outside of runs, the process's own."""
     if modules := _modules_with(name):
@@ -543,15 +573,19 @@ def _table_of(name: str) -> dict[str, ModuleType]:
     return _process_modules if type(sys.modules.get(name)) is _Alias else sys.modules
 
 
+def _process_spec(name: str, package: ModuleType | None) -> machinery.ModuleSpec | None:
+    search = getattr(package, "__path__", []) if "." in name else None
+    finders = (each for each in sys.meta_path if each is not RunFinder)
+    return next(filter(None, (finder.find_spec(name, search) for finder in finders)), None)
+
+
 def _import_for_process(name: str) -> ModuleType | None:
     """Import a module from `sys.path` without the import system, which would find aliases."""
     parent, _, child = name.rpartition(".")
     package = _process_module(parent, may_import=True) if parent else None
     if module := _process_module(name, may_import=False):  # its package has imported it
         return module
-    search = getattr(package, "__path__", []) if parent else None
-    finders = (each for each in sys.meta_path if each is not RunFinder)
-    spec = next(filter(None, (finder.find_spec(name, search) for finder in finders)), None)
+    spec = _process_spec(name, package)
     if spec is None:
         return None
     module = module_from_spec(spec)
@@ -576,6 +610,8 @@ class RunFinder:
     def find_spec(
         cls, name: str, path: Sequence[str] | None, target: ModuleType | None = None, /
     ) -> machinery.ModuleSpec | None:
+        if importer := _current_modules():
+            anchor_relative_entries(importer.search_path.home)
         modules = _modules_with(name)
         if modules is None:
             return None

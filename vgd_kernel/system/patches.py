@@ -284,10 +284,13 @@ def import_finder(finder: Any) -> Iterator[None]:
     Condition: a run with Python code has its own modules. Reason: `importlib.import_module` and
     `pickle` bypass the run's ``__import__``.
     """
-    sys.meta_path.insert(0, finder)
+    # in another list, or a thread that is iterating over it would skip a finder at the removal
+    original = sys.meta_path
+    earlier, sys.meta_path = original.copy(), [finder, *original]
     yield
-    # a new list, or a thread that is iterating over the old one would skip a finder
-    sys.meta_path = [other for other in sys.meta_path if other is not finder]
+    added = [other for other in original if other not in (*earlier, *sys.meta_path)]
+    original[:] = [*added, *(other for other in sys.meta_path if other is not finder)]
+    sys.meta_path = original
 
 
 def _wrapped(owner: object, name: str, call: Callable[..., Any]) -> AbstractContextManager[None]:
@@ -305,14 +308,20 @@ def _wrapped(owner: object, name: str, call: Callable[..., Any]) -> AbstractCont
 
 @contextmanager
 def importlib_functions(
-    import_module: Callable[..., ModuleType], reload: Callable[..., ModuleType]
+    import_module: Callable[..., ModuleType],
+    reload: Callable[..., ModuleType],
+    find: Callable[..., object],
 ) -> Iterator[None]:
-    """Wrap `importlib.import_module` and `importlib.reload`.
+    """Wrap `importlib.import_module`, `importlib.reload` and `importlib.util.find_spec`.
 
     Condition: as for `import_finder`. Reason: they take modules from `sys.modules`, which has only
     an alias for a module of a run.
     """
-    with _wrapped(importlib, "import_module", import_module), _wrapped(importlib, "reload", reload):
+    with (
+        _wrapped(importlib, "import_module", import_module),
+        _wrapped(importlib, "reload", reload),
+        _wrapped(importlib.util, "find_spec", find),
+    ):
         yield
 
 

@@ -1,4 +1,4 @@
-"""Inspection queries for the recent calls and dead letters of all nodes in a run.
+"""Lets the editor list the calls that a running flow makes to agents, and retry failed ones.
 
 Every result is a list, so that the results of a deployment's replicas can be concatenated.
 """
