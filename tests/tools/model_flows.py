@@ -38,7 +38,7 @@ class ModelFlow(Flow):
 
     def listen(self, msgid):
         """Return a queue of (kind, payload) of the pieces that are written for a message."""
-        pieces, follow = queue.Queue(), self.live.engine.commons.follow
+        pieces, follow = queue.Queue(), self.live.engine.shared_state.follow
         engine_loop().call(follow, msgid, lambda piece, value: pieces.put((piece.kind, value)))
         return pieces
 

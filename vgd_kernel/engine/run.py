@@ -592,7 +592,9 @@ class Run:
     def _facts(self) -> RunFacts:
         components, faults = self._components, self.start_failures()
         self._has_run = self._has_run or any(n.extra or any(n.sent) for n in self._nodes.values())
-        is_busy = not self.is_idle or bool(self.debugger.held() or self.commons.open_questions())
+        is_busy = not self.is_idle or bool(
+            self.debugger.held() or self.shared_state.open_questions()
+        )
         return RunFacts(
             is_busy=is_busy,
             is_listening=bool(diagnosis.listeners(components) - {fault.node for fault in faults}),
@@ -655,9 +657,11 @@ class Run:
         return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property
-    def commons(self) -> SharedRunState:
+    def shared_state(self) -> SharedRunState:
         """The objects, endpoints, streams and cancellable work that the nodes share."""
-        return self._components.commons
+        return self._components.shared_state
+
+    commons = shared_state  # its name in released versions
 
     def observe(self, observer: Observer) -> Callable[[], None]:
         """Pass every event of the run to an observer; return an unsubscribe function."""
@@ -896,7 +900,7 @@ async def start(
             refuse(plan.problems, strict=True)
         run = Run(plan, document, registry, options)
         undo.callback(run._folder.close)
-        run.commons.persister = options.persister
+        run.shared_state.persister = options.persister
         if options.prepare is not None:
             options.prepare(run)
         run.start_nodes(installation)

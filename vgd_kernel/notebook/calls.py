@@ -100,7 +100,7 @@ class Calls:
             sent["_linkSource"] = [{"id": id, "node": CALLER}]
         answer: asyncio.Future[Message] = asyncio.get_running_loop().create_future()
         self._open[id], unclaimed = answer, self._unclaimed
-        unfollow = self._run.commons.follow(id, follower) if follower else None
+        unfollow = self._run.shared_state.follow(id, follower) if follower else None
         watching, unmatched = None, self._unmatched
         try:
             self._run.inject(target["id"], sent)
@@ -109,7 +109,7 @@ class Calls:
             async with asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
-            for question in self._run.commons.open_questions():
+            for question in self._run.shared_state.open_questions():
                 if question.msg.get("_msgid") == id:
                     raise CallError(
                         f"No response within {timeout_s:g} s, because node {question.node!r} is "
@@ -144,12 +144,12 @@ class Calls:
             if unfollow is not None:
                 unfollow()
                 if answer.cancelled():
-                    self._run.commons.cancel(id)
+                    self._run.shared_state.cancel(id)
 
     async def _fail_when_idle(self, answer: asyncio.Future[Message], fault: Fault | str) -> None:
         """End a call whose message may have been lost, unless another branch still responds."""
         await self._run.idle()
-        if not answer.done() and not self._run.commons.open_questions():
+        if not answer.done() and not self._run.shared_state.open_questions():
             answer.set_exception(CallError(f"The call received no response. {fault}"))
 
     def stop(self) -> None:

@@ -607,7 +607,7 @@ def inherited_by_threads(variable: ContextVar[Any], read: Callable[[], Any]) -> 
 
     @wraps(start)
     def start_with_value(self: Any) -> None:
-        # a pool's thread goes on to work for others
+        # a pool reuses its threads for other callers
         if not is_submitting.get() and (value := read()) is not None:
             self.run = partial(call_with, variable, value, self.run)
         start(self)

@@ -80,7 +80,7 @@ async def _node_s(run) -> float:
         assert piece.kind != "error", payload
         heard.append(time.perf_counter())
 
-    forget = run.commons.follow("question", hear)
+    forget = run.shared_state.follow("question", hear)
     began = time.perf_counter()
     run.send("chat", {"_msgid": "question", "payload": QUESTION, "session": "bench"})
     await run.idle(120)

@@ -259,7 +259,7 @@ async def test_routes_and_websockets_of_guests_are_on_the_port_of_the_flows(pale
         assert await get("/core/bob", **{"X-Key": "1"}) == (200, "bob")
         assert await get("/core/bob") == (401, '{"no":1}')
         assert (await get("/ports"))[0] == 404
-        answer = await flow.run.commons.offered("routes", "admin").answer("GET", "ports")
+        answer = await flow.run.shared_state.offered("routes", "admin").answer("GET", "ports")
         assert (answer["status"], answer["body"]) == (200, "WyJhIl0=")
         async with http.ws_connect("/own/ws") as ws:
             await ws.send_str("hello")

@@ -68,7 +68,7 @@ class HeldMessage:
     place: Place
     time_s: float
     event: SendEvent | ReceiveEvent
-    go_on: Callable[..., None]
+    proceed: Callable[..., None]
 
     @property
     def msg(self) -> Message:
@@ -217,7 +217,7 @@ class Debugger:
         Raises:
             KeyError: Nothing with this number is held.
         """
-        self._held.pop(id).go_on(False)
+        self._held.pop(id).proceed(False)
         self.changes += 1
         self._unhook_if_unused()
 
@@ -263,7 +263,7 @@ class Debugger:
         del self._held[held.id]
         self.changes += 1
         node = self._nodes[held.place[0] or held.place[2]]
-        self._fire(node).deliver(QueuedCall(held.go_on, ()))
+        self._fire(node).deliver(QueuedCall(held.proceed, ()))
 
     def _unhook_if_unused(self) -> None:
         if not self._breakpoints and not self._held and self._hooks.has(f"onReceive.{LABEL}"):

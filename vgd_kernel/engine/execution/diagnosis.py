@@ -25,7 +25,7 @@ def left_out(components: RunComponents) -> dict[str, tuple[Problem, ...]]:
         is_absent = problem.node not in plan.nodes and problem.node not in plan.flow.containers
         if problem.severity == "error" and is_absent:
             reasons[problem.node] = (*reasons.get(problem.node, ()), problem)
-    return reasons | dict(components.commons.left_out)
+    return reasons | dict(components.shared_state.left_out)
 
 
 def faults(components: RunComponents) -> tuple[Fault, ...]:
@@ -43,7 +43,7 @@ def faults(components: RunComponents) -> tuple[Fault, ...]:
             and not isinstance(node.plan.config, Guest)
         ):
             by_node.setdefault(id, Fault.of_problem(errors[0], "not-started"))
-    for fault in components.commons.readiness.faults(components.nodes):
+    for fault in components.shared_state.readiness.faults(components.nodes):
         by_node.setdefault(fault.node, fault)
     return tuple(replace(each, cause=with_import_advice(each.cause)) for each in by_node.values())
 
@@ -77,7 +77,7 @@ def waiting(components: RunComponents) -> dict[str, str]:
     """Return a sentence for each node that still waits for an input, by ID."""
     return {
         id: f'Node "{components.nodes[id].display_name}" still waits for {text}.'
-        for id, missing in components.commons.missing_inputs.items()
+        for id, missing in components.shared_state.missing_inputs.items()
         if id in components.nodes and (text := missing())
     }
 
@@ -115,7 +115,7 @@ def obstacle(
 
     With ``is_certain``, return it only if there is no other path to a destination.
     """
-    if not components.commons.left_out and not components.plan.problems:
+    if not components.shared_state.left_out and not components.plan.problems:
         return None
     missing, entries = left_out(components), components.plan.flow.nodes
     if not missing:

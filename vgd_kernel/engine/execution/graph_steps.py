@@ -92,7 +92,7 @@ class GraphSteps:
         return canonical_type(entry), str(entry.get("name") or "")
 
     def may_ask(self, step: str) -> bool:
-        return step in self._components.commons.people
+        return step in self._components.shared_state.questions
 
     async def take(self, step: str, msgs: Sequence[Message]) -> Outcome:
         """Deliver messages to a node, and return the outcome.
@@ -132,7 +132,7 @@ class GraphSteps:
         async def go_on() -> None:
             handling.set((node, question.msg))
             try:
-                await self._components.commons.people[node.id].go_on(question, answer)
+                await self._components.shared_state.questions[node.id].go_on(question, answer)
             except Exception as error:  # noqa: BLE001 - the boundary of a node
                 self._components.reports.error(node, error, question.msg)
             self._after_queue(outcome)
@@ -158,8 +158,8 @@ class GraphSteps:
             self._watched.add(step)
             components.reports.failing[step] = partial(self._fail, step)
             components.closers.append((node, partial(self._lose, step)))
-            if step in components.commons.people:
-                components.commons.people[step].divert = self._take_question
+            if step in components.shared_state.questions:
+                components.shared_state.questions[step].divert = self._take_question
         return node
 
     async def _turn(self, node: RunningNode, msgs: Sequence[Message]) -> Outcome:

@@ -267,7 +267,7 @@ def in_turns(node: RunningNode, receive: Target, components: RunComponents, most
             steps = left
             return
 
-    def go_on() -> None:
+    def proceed() -> None:
         nonlocal busy
         if steps is not None:
             try:
@@ -284,7 +284,7 @@ def in_turns(node: RunningNode, receive: Target, components: RunComponents, most
         else:
             busy = False
 
-    turn = QueuedCall(go_on, ())
+    turn = QueuedCall(proceed, ())
 
     def take(msg: Any) -> None:
         nonlocal busy

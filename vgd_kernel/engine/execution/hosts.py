@@ -88,7 +88,7 @@ class Hosts:
             stateful = set() if is_full else holding | _functions(plan, hosted)
             promises = Guarantees(
                 is_confined=self._is_confined(plan),
-                keeps_state=self._components.commons.persister is not None,
+                keeps_state=self._components.shared_state.persister is not None,
                 is_deployed=self._components.custody.is_available,
                 has_folder=self.folder() is not NO_FOLDER,
                 guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
@@ -394,12 +394,12 @@ class Hosts:
 
     def report_loading(self, id: str, text: str) -> None:
         """Report that Node.js has not started a hosted node yet."""
-        self._components.commons.readiness.loading(id, text)
+        self._components.shared_state.readiness.loading(id, text)
 
     def report_loaded(self, id: str, failure: str = "") -> None:
         """Report that Node.js has started a hosted node, or why it could not."""
         if (node := self._components.nodes.get(id)) is not None:
-            self._components.commons.readiness.loaded(node, failure)
+            self._components.shared_state.readiness.loaded(node, failure)
 
     def log(self, level: LogLevel, text: str) -> None:
         """Write a line that belongs to no node."""

@@ -98,7 +98,7 @@ class NodeContext(CooperationMixin):
 
     @property
     def commons(self) -> SharedRunState:
-        return self._components.commons
+        return self._components.shared_state
 
     @property
     def emit(self) -> Emit:
@@ -332,7 +332,7 @@ class NodeContext(CooperationMixin):
 
     def watch_inputs(self, missing: Callable[[], str]) -> None:
         """Register a function that names the input that the node still waits for."""
-        watched = self._components.commons.missing_inputs
+        watched = self._components.shared_state.missing_inputs
         watched[self.id] = missing
         self.on_close(partial(watched.__delitem__, self.id))
 

@@ -82,7 +82,7 @@ class RunComponents:
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
     when_started: Callable[[RunningNode, Callable[[], object]], None] = field(init=False)
-    commons: SharedRunState = field(default_factory=SharedRunState)
+    shared_state: SharedRunState = field(default_factory=SharedRunState)
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_need_payloads: Callable[[], bool] = bool
     holds_messages: Callable[[], bool] = bool

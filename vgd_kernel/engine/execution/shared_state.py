@@ -54,7 +54,7 @@ class SharedRunState:
         offers: Each node's endpoints by name, by node ID.
         left_out: The problems of each node that did not start; maintained by `Starter`.
         readiness: The health of the nodes that did start.
-        people: Each node's pending questions to users, by node ID.
+        questions: Each node's pending questions to users, by node ID.
         missing_inputs: The function that names the input that a node waits for, by node ID.
         persister: Persists the run's state; None if it is not persisted.
     """
@@ -64,7 +64,7 @@ class SharedRunState:
         self.offers: dict[str, dict[str, Offer]] = {}
         self.left_out: Mapping[str, tuple[Problem, ...]] = {}
         self.readiness = Readiness()
-        self.people: dict[str, OpenQuestions] = {}
+        self.questions: dict[str, OpenQuestions] = {}
         self.missing_inputs: dict[str, Callable[[], str]] = {}
         self.persister: Persister | None = None
         self._followers: dict[str, list[Follower]] = {}
@@ -89,12 +89,12 @@ class SharedRunState:
 
     def open_questions(self) -> list[Question]:
         """Return the pending questions of all nodes, oldest first."""
-        questions = [question for node in self.people.values() for question in node.open()]
+        questions = [question for node in self.questions.values() for question in node.open()]
         return sorted(questions, key=lambda question: question.asked_s)
 
     async def answer_question(self, id: str, answer: Any) -> None:
         """Pass an answer to the node that asked the question."""
-        node = next((node for node in self.people.values() if id in node), None)
+        node = next((node for node in self.questions.values() if id in node), None)
         if node is None:
             raise UnknownQuestionError(id)
         await node.answer(id, answer)
@@ -118,7 +118,7 @@ class SharedRunState:
 
     def cancel(self, msgid: str) -> bool:
         """Cancel a message's `cancellable` blocks and questions; return whether it had any."""
-        was_asked = [node.cancel(msgid) for node in self.people.values()]
+        was_asked = [node.cancel(msgid) for node in self.questions.values()]
         tasks = self._working.get(msgid, set())
         for task in tasks - self._canceled:
             self._canceled.add(task)
@@ -173,9 +173,9 @@ class CooperationMixin:
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming the response to a message."""
-        ctx, commons, msgid = self._ctx, self.commons, str(msg.get("_msgid", ""))
+        ctx, shared_state, msgid = self._ctx, self.commons, str(msg.get("_msgid", ""))
         port = ctx.send if send else None
-        return Pieces(ctx.new_id(), msg, port, lambda: commons.followers(msgid))
+        return Pieces(ctx.new_id(), msg, port, lambda: shared_state.followers(msgid))
 
     def follow(self, msgid: str, follower: Follower) -> Callable[[], None]:
         """Subscribe to the streams written for a message."""
@@ -201,7 +201,7 @@ class CooperationMixin:
     ) -> OpenQuestions:
         """Return the object through which this node asks users questions."""
         questions = OpenQuestions(self._ctx, self.commons, go_on, on_change)
-        self._keep_until_stop(self.commons.people, questions)
+        self._keep_until_stop(self.commons.questions, questions)
         return questions
 
     def open_questions(self) -> list[Question]:
@@ -282,7 +282,7 @@ class Parallel:
     def __init__(
         self,
         ctx: Context,
-        commons: SharedRunState,
+        shared_state: SharedRunState,
         work: Callable[[Message], Awaitable[Any]],
         *,
         at_once: int,
@@ -290,7 +290,7 @@ class Parallel:
     ) -> None:
         """See `vgd_kernel.model.context.Cooperation.parallel`."""
         self._ctx = platform(ctx)
-        self._commons = commons
+        self._commons = shared_state
         self._work = work
         self._places = asyncio.Semaphore(max(1, at_once))
         self._max_held = max(1, at_once) * BACKLOG
@@ -351,7 +351,7 @@ class OpenQuestions:
     def __init__(
         self,
         ctx: Context,
-        commons: SharedRunState,
+        shared_state: SharedRunState,
         go_on: AnswerHandler,
         on_change: Callable[[int], None] | None,
     ) -> None:
@@ -360,7 +360,7 @@ class OpenQuestions:
         self.divert: Callable[[Question], bool] | None = None
         self.on_cancel: Callable[[Question], None] | None = None
         self._ctx = ctx
-        self._commons = commons
+        self._commons = shared_state
         self._on_change = on_change
         self._in_graph = 0
         self._open: dict[str, Question] = {}

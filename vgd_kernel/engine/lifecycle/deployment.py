@@ -330,7 +330,7 @@ class Deployer:
 
     def _to_retry(self) -> set[str]:
         """Return the nodes that did not start, and those that use such a config node."""
-        nodes, faults = self._components.nodes, self._components.commons.readiness.faults
+        nodes, faults = self._components.nodes, self._components.shared_state.readiness.faults
         failed = {each.node for each in faults(nodes) if each.kind == "not-started"}
         failed |= self._starter.failures().keys()
         configs = [id for id in failed if (config := nodes[id].plan.config) and config.spec.config]

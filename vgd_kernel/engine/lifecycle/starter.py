@@ -105,8 +105,8 @@ class Starter:
         registry: Registry,
     ) -> None:
         """Connect the starter to the parts of the run, which are created after it."""
-        components.commons.left_out = self.left_out
-        components.commons.readiness = components.reports.readiness
+        components.shared_state.left_out = self.left_out
+        components.shared_state.readiness = components.reports.readiness
         components.custody.on_stable_ids = self._bind_part_makers
         self._interception = interception
         self._components = components

@@ -18,7 +18,7 @@ def attach(inspection: Inspection) -> None:
 
     async def gather(name: str, **args: Any) -> list[Any]:
         rows: list[Any] = []
-        for offers in tuple(run().commons.offers.values()):
+        for offers in tuple(run().shared_state.offers.values()):
             if name in offers:
                 answer = offers[name].answer(**args)
                 rows += await answer if inspect.isawaitable(answer) else answer

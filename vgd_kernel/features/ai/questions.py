@@ -15,12 +15,12 @@ def attach(inspection: Inspection) -> None:
     run = inspection.running
 
     def graphs(node: str) -> list[str]:
-        plans = filter(None, map(run().plan_of, run().commons.offers))
+        plans = filter(None, map(run().plan_of, run().shared_state.offers))
         return [p.id for p in plans if p.builtin_type == GRAPH_TYPE and node in ("", p.id, p.name)]
 
     def threads(node: str = "", **choice: Any) -> list[dict[str, Any]]:
         """Return the threads, each with the ``node`` of its graph."""
-        offered = run().commons.offered
+        offered = run().shared_state.offered
         return [
             {**row, "node": id}
             for id in graphs(node)
@@ -29,7 +29,7 @@ def attach(inspection: Inspection) -> None:
 
     async def ask(name: str, /, thread: str, node: str = "", **args: Any) -> Any:
         """Ask the graph that has a thread."""
-        offered = run().commons.offered
+        offered = run().shared_state.offered
         owners = [id for id in graphs(node) if offered(id, "has").answer(thread)]
         if len(owners) != 1:
             raise FlowError(

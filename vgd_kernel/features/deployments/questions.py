@@ -44,7 +44,7 @@ def attach(inspection: Inspection) -> None:
         metered = running.meter.read(_BOUNDS_S, since_deploy=True)
         counts = _counts(running, metered["nodes"], frozenset(crossed))
         counts["cpu_s"] = metered["busy_s"]
-        offers = running.commons.offers
+        offers = running.shared_state.offers
         shifts = [offers[id]["shift"].answer() for id in _of_type(running, SHIFT)]
         accounts = running.accounting().values() if memory else ()
         return {
@@ -63,7 +63,9 @@ def attach(inspection: Inspection) -> None:
 def _of_type(run: Run, type: str) -> list[str]:
     """Return the IDs of the nodes of a type that respond to queries."""
     return [
-        id for id in run.commons.offers if (plan := run.plan_of(id)) and plan.builtin_type == type
+        id
+        for id in run.shared_state.offers
+        if (plan := run.plan_of(id)) and plan.builtin_type == type
     ]
 
 

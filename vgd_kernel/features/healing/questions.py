@@ -52,7 +52,7 @@ class RunRepairs:
         run = self._run()
         connections = [
             {"node": node, **row}
-            for node, offers in run.commons.offers.items()
+            for node, offers in run.shared_state.offers.items()
             if circuits.LIST in offers
             for row in offers[circuits.LIST].answer()
         ]
@@ -65,7 +65,7 @@ class RunRepairs:
         }
 
     def _switch(self, node: str, target: str, is_open: bool) -> None:
-        self._run().commons.offered(node, circuits.SWITCH).answer(target, is_open)
+        self._run().shared_state.offered(node, circuits.SWITCH).answer(target, is_open)
 
     def _send(self, node: str, msg: Any) -> bool:
         """Send a dead letter to a node; return False if the node does not run here."""

@@ -205,10 +205,10 @@ def _codes(estimator: Any, names: list[int]) -> dict[int, dict[object, object]]:
         return {name: {None: None} for name in names if estimator.missing_values is None}
     else:
         parts = [(step, names) for step in _first_steps(estimator) if step is not estimator]
-    found: dict[int, dict[object, object]] = {}
+    by_column: dict[int, dict[object, object]] = {}
     for name, codes in (pair for step, own in parts for pair in _codes(step, own).items()):
-        found.setdefault(name, {}).update(codes)
-    return found
+        by_column.setdefault(name, {}).update(codes)
+    return by_column
 
 
 def _spellings(categories: Any) -> dict[object, object]:

@@ -85,8 +85,8 @@ def without(text: str, forms: Iterable[str]) -> str:
     """
     if len(text) < SHORTEST:
         return text
-    found = (form for form in forms if len(form) >= SHORTEST and form[:SHORTEST] in text)
-    for form in (longest_first := sorted(found, key=len, reverse=True)):
+    present = (form for form in forms if len(form) >= SHORTEST and form[:SHORTEST] in text)
+    for form in (longest_first := sorted(present, key=len, reverse=True)):
         text = text.replace(form, REDACTED)
         if " " in form:
             text = re.sub(_WRAPPED.join(map(re.escape, form.split(" "))), REDACTED, text)

@@ -55,7 +55,7 @@ def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
     def offered(node: str, name: str) -> Offer:
         if reasons := run().reasons(node):
             raise FlowError(str(Fault.of_problem(reasons[0])))
-        return run().commons.offered(node, name)
+        return run().shared_state.offered(node, name)
 
     async def do(node: str, name: str, args: Mapping[str, Any] | None = None) -> Any:
         """Call a node's endpoint."""
@@ -70,7 +70,7 @@ def offer_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
     def cancel(msgid: str) -> bool:
         """Cancel the processing of a message; return whether any node was processing it."""
-        return run().commons.cancel(msgid)
+        return run().shared_state.cancel(msgid)
 
     return {"node.do": do, "node.read": ReadOnly(read), "run.cancel": cancel}
 
@@ -80,10 +80,10 @@ def people_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
 
     def questions() -> list[dict[str, Any]]:
         """Return the open questions, oldest first."""
-        return [question.to_json() for question in run().commons.open_questions()]
+        return [question.to_json() for question in run().shared_state.open_questions()]
 
     async def answer(id: str, answer: Any) -> None:
-        await run().commons.answer_question(id, answer)
+        await run().shared_state.answer_question(id, answer)
 
     return {"person.questions": ReadOnly(questions), "person.answer": answer}
 

@@ -233,7 +233,7 @@ async def test_the_address_of_a_chats_page_has_the_root_of_the_port():
     flow = Flow()
     flow.add("chat in", id="in", page="chat") >> flow.add("chat out")
     async with serving(flow, http_node_root="/api/") as (run, web):
-        url = httpx.URL(run.commons.shared["in"].url)
+        url = httpx.URL(run.shared_state.shared["in"].url)
         assert (url.path, (await web.get(url.path)).status_code) == ("/api/chat", 200)
 
 

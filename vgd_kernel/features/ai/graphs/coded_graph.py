@@ -210,8 +210,8 @@ class WrittenProgram:
         if forget and "whole" in record:  # leaving out earlier turns did not help
             whole = await self._stored({"configurable": config["configurable"] | record["whole"]})
             if whole:
-                kept = [each for each in whole if each.id not in forget]
-                return [RemoveMessage(REMOVE_ALL_MESSAGES), *kept]
+                remaining = [each for each in whole if each.id not in forget]
+                return [RemoveMessage(REMOVE_ALL_MESSAGES), *remaining]
         stored = [] if forget is None else await self._stored(config)
         if not stored or forget:
             return [RemoveMessage(each.id) for each in stored if each.id in (forget or ())]

@@ -399,8 +399,8 @@ class ThreadRunner:
         """Update each step's count of open questions, for its status."""
         counts = Counter(question.node for question in self._people.open())
         self._askers |= counts.keys() - {self._ctx.id}
-        for step in self._askers & self._ctx.commons.people.keys():
-            self._ctx.commons.people[step].count_in_graph(counts[step])
+        for step in self._askers & self._ctx.commons.questions.keys():
+            self._ctx.commons.questions[step].count_in_graph(counts[step])
 
     def _show(self) -> None:
         counts = self.records.counts

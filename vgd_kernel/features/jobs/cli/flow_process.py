@@ -261,7 +261,7 @@ async def _run(
         else:
             await run.wait_started()
             await run.idle()
-        questions = run.commons.open_questions() if is_final else []
+        questions = run.shared_state.open_questions() if is_final else []
     finally:
         reporter.cancel()
         if not stop.is_interrupted.is_set():

@@ -453,8 +453,8 @@ class Retry:
         notebooks = {
             id: path for id in self._new.nodes if (path := self._new.notebook(id, self._folder))
         }
-        kept = {path.name for id, path in notebooks.items() if id not in self.plan.nodes}
-        names = {path.name for path in notebooks.values()} - kept
+        reused = {path.name for id, path in notebooks.items() if id not in self.plan.nodes}
+        names = {path.name for path in notebooks.values()} - reused
         copies = () if self.plan.is_partial else run_folder.glob("*/*.ipynb")
         return [
             copy.parent

@@ -67,8 +67,8 @@ def notebook_parameters(notebook: Mapping[str, Any]) -> dict[str, Parameter] | N
 
 def untagged(notebook: Mapping[str, Any]) -> list[str]:
     """Return the names that any cell sets to a constant: likely parameters without the tag."""
-    found = (each for source in code_of(notebook) for each in _parse(source).values())
-    return list(dict.fromkeys(each.name for each in found if each.default is not None))
+    declared = (each for source in code_of(notebook) for each in _parse(source).values())
+    return list(dict.fromkeys(each.name for each in declared if each.default is not None))
 
 
 def untagged_warning(notebook: Path, names: Sequence[str]) -> str:

@@ -406,7 +406,7 @@ class Runtime:
         await self.run.wait_listening()
         self.events.notify("runtime-state", {"state": "start", "deploy": True})
         if not muted:
-            self.run.commons.readiness.when_loaded(partial(logger.info, "Started %s", what))
+            self.run.shared_state.readiness.when_loaded(partial(logger.info, "Started %s", what))
 
     async def _begin(self, kind: DeployKind, *, muted: bool = False) -> None:
         what = "flows" if kind == "full" else f"modified {kind}"
@@ -429,7 +429,7 @@ class Runtime:
         await self.run.wait_listening()
         self.events.notify("runtime-state", {"state": "start"})
         if not muted:
-            self.run.commons.readiness.when_loaded(partial(logger.info, "Started %s", what))
+            self.run.shared_state.readiness.when_loaded(partial(logger.info, "Started %s", what))
 
     async def _end(self, *, is_final: bool = False) -> None:
         run, self.run = self.run, None
