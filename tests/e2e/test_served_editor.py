@@ -176,7 +176,7 @@ def test_a_tab_in_node_red_is_debugged_and_deployed_over_https_and_below_a_path(
         find = page.get_by_test_id
         page.goto(served.url if way == "https" else f"http://127.0.0.1:{port}/plant/")
         log_in(page, "ada")
-        expect(find("engine")).to_have_text("Node-RED engine")
+        expect(find("engine")).to_have_text("Node-RED's runtime")
 
         find("node-f").click()
         page.keyboard.press("F9")
@@ -319,7 +319,7 @@ def test_a_user_directory_of_node_red_is_served_edited_and_runs_on_node_red_agai
         page = context.new_page()
         page.goto(url)
         log_in(page, "ada")
-        expect(page.get_by_test_id("engine")).to_have_text("Node-RED engine")
+        expect(page.get_by_test_id("engine")).to_have_text("Node-RED's runtime")
         wait_until(lambda: get("/dashboard/").status_code == 200, "the dashboard")
         assert get("/count").text == "2"
         with context.expect_page() as opened:

@@ -5,14 +5,14 @@ import { tabOf, type Entry } from '../model/entry.js';
 import type { TabEngine } from '../model/frames.js';
 import { useEditor, useLive } from './context.js';
 
-export function engineText({ name, reason }: TabEngine): string {
-  return `This tab runs on the ${name} engine. ${reason}`.trim();
-}
-
-const ENGINE_NOTES = {
-  Python: 'This JavaScript runs in the built-in (Python) engine, without Node-RED.',
-  'Node-RED': "This JavaScript runs in Node-RED's runtime."
+const ENGINES = {
+  Python: { label: 'Python engine', place: 'on the Python engine' },
+  'Node-RED': { label: "Node-RED's runtime", place: "in Node-RED's runtime" }
 };
+
+export function engineText({ name, reason }: TabEngine): string {
+  return `This tab runs ${ENGINES[name].place}. ${reason}`.trim();
+}
 
 /** Names the engine of a JavaScript function in its form. */
 export function EngineNote({ entry }: { readonly entry: Entry }): JSX.Element | null {
@@ -21,11 +21,13 @@ export function EngineNote({ entry }: { readonly entry: Entry }): JSX.Element | 
   const isRunning = useLive(live, store => store.state().running, 'state');
   if (entry.type !== 'function' || entry['language'] === 'python') return null;
   const inSubflow = [...engines].find(([id]) => id.endsWith(`-${entry.id}`))?.[1];
-  const { name = 'Python', reason = '' } =
+  const { name = 'Python', reason = 'It does not need Node-RED.' } =
     engines.get(entry.id) ?? inSubflow ?? engines.get(tabOf(entry)) ?? {};
   return (
     <p className="vgd-description vgd-form-intro" data-testid="form-engine">
-      {isRunning ? `${ENGINE_NOTES[name]} ${reason}` : 'The engine is chosen when the flow starts.'}
+      {isRunning
+        ? `The active version of this code runs ${ENGINES[name].place}. ${reason} Edits may change the engine when they are applied.`
+        : 'The engine is chosen when the flow starts.'}
     </p>
   );
 }
@@ -44,7 +46,7 @@ export function EngineBadge(): JSX.Element | null {
         live.say('info', engineText(engine));
       }}
     >
-      {engine.name} engine
+      {ENGINES[engine.name].label}
     </button>
   );
 }

@@ -37,11 +37,11 @@ describe('the form of a function', () => {
       return screen.getByTestId('form-engine').textContent.trim();
     };
     expect(noteAfter({ kind: 'state', running: true })).toBe(
-      'This JavaScript runs in the built-in (Python) engine, without Node-RED.'
+      'The active version of this code runs on the Python engine. It does not need Node-RED. Edits may change the engine when they are applied.'
     );
     const engines = { f: { engine: 'node-red', reason: 'Why.' } };
     expect(noteAfter({ kind: 'live', engines })).toBe(
-      "This JavaScript runs in Node-RED's runtime. Why."
+      "The active version of this code runs in Node-RED's runtime. Why. Edits may change the engine when they are applied."
     );
   });
 });
