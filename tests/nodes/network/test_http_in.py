@@ -69,7 +69,7 @@ async def test_a_path_that_is_no_text_is_400(open_flow: OpenFlow, fetch: Fetch, 
 
 @pytest.mark.asyncio
 @pytest.mark.parametrize("body", ['{"a":', "3", "[" * 100_000])
-async def test_a_body_that_is_no_json_object_is_500_and_a_warning(
+async def test_a_body_that_is_no_json_object_is_400_and_a_warning(
     open_flow: OpenFlow, fetch: Fetch, body: str
 ) -> None:
     node = {"id": "in", "type": "http in", "method": "post", "url": "/p", "wires": [["out"]]}
@@ -77,7 +77,7 @@ async def test_a_body_that_is_no_json_object_is_500_and_a_warning(
         answer = await fetch(flow.http_port, post("/p", "application/json", body))
         assert flow.logs("warn")
         assert flow.messages == []
-    assert answer.startswith("HTTP/1.1 500")
+    assert answer.startswith("HTTP/1.1 400")
 
 
 @pytest.mark.asyncio

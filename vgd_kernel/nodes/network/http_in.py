@@ -38,7 +38,8 @@ class HttpIn(Node):
     - **Accept file uploads**: the files of a `multipart/form-data` POST are in `msg.req.files`
     - **Do not parse the body**: `msg.payload` is always a buffer
 
-    If the body does not match its content type, the node responds with 500 and logs a warning.
+    Malformed JSON gets the status 400 (500 outside a custom admin root, as in Node-RED), and a body
+    that is too large gets 413. The node logs a warning.
 
     All deployments on a server share one address, on port 1880 by default (the `http_port`
     setting). The URL is shown when you deploy. A live run uses the same port. If a server is

@@ -8,6 +8,7 @@ import html
 import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Sequence
 from functools import partial
+from http import HTTPStatus
 from typing import Any, Protocol
 from urllib.parse import quote
 
@@ -23,7 +24,13 @@ from vgd_kernel.model.net.http import (
 )
 from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.basic_auth import Password
-from vgd_kernel.services.network.bodies import LIMIT_BYTES, UPLOAD_LIMIT_BYTES, is_parsed, read_body
+from vgd_kernel.services.network.bodies import (
+    LIMIT_BYTES,
+    UPLOAD_LIMIT_BYTES,
+    UnsupportedEncodingError,
+    is_parsed,
+    read_body,
+)
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.layers import NEXT, Layer, as_prefix, chain, is_below
 from vgd_kernel.services.network.requests import BODY_METHODS, describe, read_headers
@@ -356,7 +363,11 @@ class Routes:
                 return
             except FlowError as error:
                 route.warn(str(error))
-                await send_answer(send, (500, (*shared, *_TEXT), b"Internal Server Error"))
+                # Node-RED's admin API parses JSON and forms below its root before the node does.
+                status = HTTPStatus.INTERNAL_SERVER_ERROR
+                if is_small and below(self.admin_root or "", _raw_path(scope)):
+                    status = HTTPStatus(415 if isinstance(error, UnsupportedEncodingError) else 400)
+                await send_answer(send, (status.value, (*shared, *_TEXT), status.phrase.encode()))
                 return
         request = HttpRequest(describe(scope, path, route.url, params, headers, self._root))
         if body is not None:

@@ -31,6 +31,10 @@ _NAME = re.compile(r"([^\[]+)((?:\[[^\]]+\])*)(\[\])?")
 _KEY = re.compile(r"\[([^\]]+)\]")
 
 
+class UnsupportedEncodingError(FlowError):
+    """A body has a charset or a compression that cannot be decoded."""
+
+
 def is_parsed(headers: dict[str, Any]) -> bool:
     """Return whether a request body is JSON or a URL-encoded form."""
     kind = str(headers.get("content-type", "")).partition(";")[0]
@@ -44,7 +48,9 @@ def _inflated(body: bytes, encoding: str, limit_bytes: int) -> bytes:
             raise TooLargeError(len(body), limit_bytes)
         return body
     if encoding not in ("gzip", "deflate"):
-        raise FlowError(f'unsupported content encoding "{encoding}". Use gzip, deflate or none.')
+        raise UnsupportedEncodingError(
+            f'unsupported content encoding "{encoding}". Use gzip, deflate or none.'
+        )
     import zlib
 
     decompressor = zlib.decompressobj(_GZIP_OR_ZLIB)
@@ -102,7 +108,9 @@ def _charset(parameters: str) -> str:
             charset = value.strip('" ').lower()
             if charset.startswith("utf-") or charset in ("iso-8859-1", "us-ascii"):
                 return charset
-            raise FlowError(f'unsupported charset "{charset.upper()}". Send the body as UTF-8.')
+            raise UnsupportedEncodingError(
+                f'unsupported charset "{charset.upper()}". Send the body as UTF-8.'
+            )
     return "utf-8"
 
 

@@ -27,6 +27,7 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.js.kinds import BigInt, ErrorValue, Lent, ObjectValue
 from vgd_kernel.model.js.values import in_order, number_text, to_iso, to_text, type_name
 from vgd_kernel.model.message import UNDEFINED, Message, clone
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.model.values.paths import get
@@ -47,6 +48,9 @@ PROCESS = whole_environment()
 
 USER_AGENT = "got (https://github.com/sindresorhus/got)"
 """The user agent of the recorder's requests."""
+
+ADMIN_ROOT = "/admin"
+"""The recorder's ``httpAdminRoot``, outside of which a malformed body gets 500 instead of 400."""
 
 WAIT_MS = 120
 """The default pause before the result is checked."""
@@ -69,6 +73,7 @@ class Player:
             http_user_agent=USER_AGENT,
         )
         self._services = {**engines(), **network_services(settings)}
+        self._services[HttpServer].routes.admin_root = ADMIN_ROOT
         self._background: list[asyncio.Task[None]] = []
         self._registry = registry
         self._folder = folder

@@ -41,12 +41,28 @@ const isHttpIn = (method, route, handler) =>
   typeof route === 'string' &&
   handler?.name === 'cookieParser';
 
-function watchRoutes(app, kind) {
+/**
+ * Wrap the error handler of an *http in* node, which answers 500. In Node-RED, the admin API parses
+ * JSON and forms below its root first, and answers with the parser's status.
+ */
+const withParserStatus = (handler, adminRoot) => (error, req, res, next) => {
+  const isParsers = /^(entity|charset|encoding|parameters|querystring)\.|^Z_/.test(
+    error.type ?? error.code
+  );
+  const path = `${req.baseUrl}${req.path}/`.toLowerCase();
+  if (isParsers && (error.status === 413 || path.startsWith(adminRoot.toLowerCase())))
+    return handler(error, req, { sendStatus: () => res.sendStatus(error.status ?? 400) }, next);
+  handler(error, req, res, next);
+};
+
+function watchRoutes(app, kind, adminRoot) {
   for (const method of METHODS) {
     const own = app[method];
     app[method] = function (route, ...rest) {
-      if (kind === 'app' && isHttpIn(method, route, rest[0])) claim(method, route);
-      else if (method !== 'get' || rest.length) claimPrefix(kind, route); // `get(name)` reads a setting
+      if (kind === 'app' && isHttpIn(method, route, rest[0])) {
+        claim(method, route);
+        if (rest.at(-1).length === 4) rest.push(withParserStatus(rest.pop(), adminRoot));
+      } else if (method !== 'get' || rest.length) claimPrefix(kind, route); // `get(name)` reads a setting
       return own.call(this, route, ...rest);
     };
   }
@@ -120,7 +136,7 @@ async function serve(server, RED, fromRuntime, { webSocket, adminSocket }) {
     isRunning ? next() : res.status(503).set('Retry-After', '1').end('Node.js is starting.\n')
   );
   app.use(relayed.passOn);
-  watchRoutes(httpNode, 'app');
+  watchRoutes(httpNode, 'app', settings.httpAdminRoot);
   relayed.acceptSockets(server, settings.inboundWebSocketTimeout || 5000);
   server.on('request', app).on('newListener', (event, listener) => {
     const isCore =
