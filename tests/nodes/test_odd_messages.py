@@ -114,5 +114,5 @@ async def test_a_node_with_any_message_goes_on(type_name: str, tmp_path: Path) -
     finally:
         await run.stop()
     foreseen = ("RequestError: ", "TimeoutError: ")  # the other side's
-    bugs = {error["message"] for error in caught if "stack" in error}
+    bugs = {error["message"] for error in caught if "Traceback" in error.get("stack", "")}
     assert {text for text in bugs if not text.startswith(foreseen)} == set()

@@ -57,6 +57,7 @@ class FileError(FlowError):
         code: Name of the system's error, such as ``ENOENT``; may be empty.
         description: The system's error in the words of Node.js.
         prefix: What the node wanted to do; may be empty.
+        stack: As for Node.js's system errors, only the text. With a prefix there is none.
     """
 
     def __init__(self, description: str, code: str, prefix: str = "") -> None:
@@ -64,6 +65,7 @@ class FileError(FlowError):
         self.code = code
         self.description = description
         self.prefix = prefix
+        self.stack = "" if prefix else f"Error: {description}"
 
 
 def file_error(error: OSError, doing: str, path: str, *, prefix: str = "") -> FileError:

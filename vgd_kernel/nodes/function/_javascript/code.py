@@ -257,8 +257,8 @@ def definition(key: str, spec: Mapping[str, Any], config: Function, *, waits: bo
         f"{config.func}\n}},\ninit: async function (node) {{;\n{config.initialize}\n}},\n"
         f"close: function (node) {{;\n{config.finalize}\n}} }}; }})"
     )
-    if config.language == "typescript":
-        spec = {**spec, "lines": [len(_LINE_END.split(getattr(config, name))) for name in CODES]}
+    lines = [len(_LINE_END.split(getattr(config, name))) for name in CODES]
+    spec = {**spec, "lines": lines, "isTypeScript": config.language == "typescript"}
     arguments = (key, spec, apart, code)
     return f"__vgd.define({', '.join(map(json.dumps, arguments))}); 0"
 

@@ -116,13 +116,37 @@ const textOf = value =>
         ? JSON.stringify(value)
         : String(value);
 
-const extras = error => ({
-  ...(typeof error.stack === 'string' ? { stack: error.stack } : {}),
+const CODE_FRAME = /\b(?:function-code|typescript-\w+):(\d+):(\d+)/;
+// Node-RED's label for each code field, and the line and indentation at which that code starts.
+const SCRIPTS = [
+  ['', 2, 0],
+  [' setup', 18, 24],
+  [' cleanup', 17, 24]
+];
+// Names the node in the frames of its code, as Node-RED does, and drops the engine's own frames.
+function namedStack({ spec }, stack) {
+  const lines = stack.split('\n').filter(line => !/^\s+at .*<anonymous>:\d/.test(line));
+  const end = lines.findLastIndex(line => CODE_FRAME.test(line)) + 1 || lines.length;
+  const locate = (_, place, column) => {
+    let [line, field] = [place - 1, 0];
+    while (field < 2 && line > spec.lines[field]) line -= spec.lines[field++] + 2;
+    const [kind, first, indent] = SCRIPTS[field];
+    const script = `Function node${kind}:${spec.id}${spec.name ? ` [${spec.name}]` : ''}`;
+    return `${script}:${line + first - 1}:${Number(column) + (line === 1 ? indent : 0)}`;
+  };
+  const named = line =>
+    line
+      .replace(/^(\s+at (?:async )?)(?:eval|(?:Object\.)?(?:run|init|close)) \((.*)\)$/, '$1$2')
+      .replace(CODE_FRAME, locate);
+  return lines.slice(0, end).map(named).join('\n');
+}
+const extras = (self, error) => ({
+  ...(typeof error.stack === 'string' ? { stack: namedStack(self, error.stack) } : {}),
   ...(Object.hasOwn(error, 'code') ? { code: error.code } : {}),
   ...(Object.hasOwn(error, 'cause') ? { cause: pack(error.cause) } : {})
 });
 // Describes a thrown value for the host. An Error is also stored in msg.error.
-function failure(error, msg) {
+function failure(self, error, msg) {
   if (
     isError(error) ||
     (error !== null && typeof error === 'object' && Object.hasOwn(error, 'stack'))
@@ -136,7 +160,7 @@ function failure(error, msg) {
         : [];
     const where =
       calls.length > 1
-        ? /at (?:async )?(?:(?:eval|(?:Object\.)?run) \()?<anonymous>:(\d+):(\d+)\)?$/.exec(
+        ? /at (?:async )?(?:(?:eval|(?:Object\.)?run) \()?function-code:(\d+):(\d+)\)?$/.exec(
             calls[0]
           )
         : null;
@@ -144,19 +168,21 @@ function failure(error, msg) {
       error.message =
         String(error) +
         (where ? ' (line ' + (Number(where[1]) - 1) + ', col ' + where[2] + ')' : '');
+    const details = extras(self, error);
+    if (details.stack) Reflect.set(error, 'stack', details.stack);
     if (msg !== undefined) msg.error = error;
-    return { message: String(error) + line, ...extras(error) };
+    return { message: String(error) + line, ...details };
   }
   return { message: typeof error === 'string' ? error : String(JSON.stringify(error)) };
 }
 // An object that is logged, for the panels that can inspect it.
 const inspectable = value =>
   typeof value === 'object' && value && !isError(value) ? pack(clone(value)) : null;
-function reported(error, heard) {
+function reported(self, error, heard) {
   const reason = typeof error === 'boolean' ? error : error || '';
   if (reason === null || typeof reason !== 'object') return { message: String(reason) };
   const message = heard || isError(reason) ? String(reason) : textOf(reason);
-  return { message, value: inspectable(reason), ...extras(reason) };
+  return { message, value: inspectable(reason), ...extras(self, reason) };
 }
 
 function results(self, token, msgid, msgs, copy, live = false) {

@@ -149,7 +149,9 @@ function store(self, scope) {
       if (!commits.length) return void done?.(undefined);
       const committed = ask(self, 'C', commits).then(() => undefined);
       if (done)
-        committed.then(done, done).catch(error => report(self, 'e', null, failure(error), {}));
+        committed
+          .then(done, done)
+          .catch(error => report(self, 'e', null, failure(self, error), {}));
       else {
         committed.catch(() => {}); // the host logs the failure if nothing awaits it
         return committed;

@@ -11,7 +11,7 @@ function timer(self, call, delay, args, repeat) {
           sidecar?.runAs(self.key);
           func.apply(self.node, args);
         } catch (error) {
-          report(self, 'e', null, failure(error), {});
+          report(self, 'e', null, failure(self, error), {});
         }
       }
     };

@@ -36,7 +36,7 @@ function createRealm() {
 let sharedRealm = null;
 function load(self, source, isApart) {
   if (realms) {
-    const refuse = error => report(self, 'e', null, failure(error), {});
+    const refuse = error => report(self, 'e', null, failure(self, error), {});
     const { value, realm } = realms.load(source, isApart, refuse);
     self.realm = realm;
     self.scope = realm?.global;
@@ -57,7 +57,7 @@ const printed = value => (isDate(value) ? (value.toJSON() ?? String(value)) : te
 // All functions share an isolate's modules, which act for the function that is running.
 const current = () => running?.self ?? [...nodes.values()].at(-1);
 parts.nextTurn = call => timer(current(), call, 0, [], false);
-parts.unheard = error => report(current(), 'e', null, failure(error), {});
+parts.unheard = error => report(current(), 'e', null, failure(current(), error), {});
 const vgd = (globalThis.__vgd = {
   define(key, spec, apart, source) {
     const facts = receive(spec.facts);
@@ -94,7 +94,13 @@ const vgd = (globalThis.__vgd = {
       trace: log('debug'),
       error(error, msg) {
         const heard = msg !== null && typeof msg === 'object';
-        report(self, 'e', null, reported(error, heard), heard ? pack(cloneMessage(msg)) : null);
+        report(
+          self,
+          'e',
+          null,
+          reported(self, error, heard),
+          heard ? pack(cloneMessage(msg)) : null
+        );
       },
       status(status) {
         if (status === null || status === undefined)
@@ -163,7 +169,7 @@ const vgd = (globalThis.__vgd = {
       later = ownTimers.setTimeout;
     self.code = load(
       self,
-      `${source}\n//# sourceURL=${spec.lines ? 'typescript-' + key : '<anonymous>'}`,
+      `${source}\n//# sourceURL=${spec.isTypeScript ? 'typescript-' + key : 'function-code'}`,
       apart
     )(
       context,

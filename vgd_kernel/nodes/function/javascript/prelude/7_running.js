@@ -37,7 +37,7 @@ Object.assign(vgd, {
           self.op('d', token, self.spec.completes ? pack(msg) : null);
           if (self.spec.completes) write();
         } else if (self.spec.ownDone)
-          report(self, 'f', token, reported(error, true), pack(cloneMessage(msg)));
+          report(self, 'f', token, reported(self, error, true), pack(cloneMessage(msg)));
         else base.error(error, msg);
       },
       linkcall: base.linkcall
@@ -57,7 +57,7 @@ Object.assign(vgd, {
     const fail = error => {
       if (error === undefined || error === '') self.op('d', token, null);
       else {
-        const details = failure(error, msg);
+        const details = failure(self, error, msg);
         report(self, 'f', token, details, pack(msg));
       }
     };

@@ -26,7 +26,7 @@ if (sidecar) {
   // node.
   __host.unheard = (error, key) => {
     const self = nodes.get(key) ?? [...nodes.values()].at(-1);
-    if (self) report(self, 'e', null, failure(error), {});
+    if (self) report(self, 'e', null, failure(self, error), {});
     return self !== undefined;
   };
 }
