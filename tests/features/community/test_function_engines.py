@@ -6,6 +6,7 @@ import json
 import re
 import urllib.request
 
+import httpx
 import pytest
 from ports import free_port
 from waiting import until
@@ -372,6 +373,68 @@ async def test_a_restart_keeps_classes_and_shared_objects(make_palette, tmp_path
             snapshot = flow.run.snapshot()
     async with palette.run(entries, snapshot=snapshot) as flow:
         assert (await flow.ask("f"))[0]["payload"] == "3 false true"
+
+
+ORDERED = """for (const step of msg.payload) flow.set(step[0], step[1] === '-' ? undefined : 1);
+return {payload: flow.keys().join('')};"""
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("in_node_red", [False, True])
+async def test_a_restart_keeps_the_order_of_keys(make_palette, tmp_path, in_node_red):
+    entries = [in_runtime("f", ORDERED, "out") if in_node_red else FUNCTION | {"func": ORDERED}]
+    palette = make_palette()
+    for steps, keys in [
+        ("k b c", "kbc"), ("", "kbc"), ("a k- k b", "bcak"), ("", "bcak"),
+        ("z c- y z- z", "bakyz"), ("", "bakyz"),
+    ]:  # fmt: skip
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            assert bool(flow.run.engines()) == in_node_red
+            assert (await flow.ask("f", steps.split()))[0]["payload"] == keys
+
+
+@pytest.mark.asyncio
+async def test_keys_are_in_order_whichever_a_function_reads_first(make_palette):
+    reader = {"id": "r", "type": "function", "func": "flow.set('d', flow.get('c')); return msg"}
+    entries = [reader | {"wires": [["f"]]}, FUNCTION | {"func": ORDERED}]
+    snapshot = {"contexts": {"memory": {"t": dict.fromkeys("kbc", 1)}}}
+    async with make_palette().run(entries, snapshot=snapshot) as flow:
+        assert (await flow.ask("r", []))[0]["payload"] == "kbcd"
+
+
+@pytest.mark.asyncio
+async def test_both_engines_name_the_node_in_a_stack_and_refuse_bad_bodies(make_palette):
+    inner = "function check() { throw new Error('boom'); }\ncheck();"
+    entries = [
+        FUNCTION | {"name": "Pump", "func": inner},
+        {"id": "short", "type": "function", "func": "msg.payload = msg.a.b; return msg"},
+        {"id": "log", "type": "function", "func": "node.error(new Error('boom'), msg)"},
+        {"id": "read", "type": "file in", "filename": "/no/such/file", "sendError": False},
+        {"id": "in", "type": "http in", "method": "post", "url": "/p", "wires": [["short"]]},
+    ]
+    stacks = {
+        "f": ["at check (Function node:f [Pump]:2:26)", "at Function node:f [Pump]:3:1"],
+        "short": ["at Function node:short:2:21"],
+        "log": ["at Function node:log:2:12"],
+        "read": [],
+    }
+    bodies = [
+        ("{bad", "", 400), ("5", "", 400), ("{}", "; charset=koi8-r", 415),
+        (" " * 6_000_000, "", 413),
+    ]  # fmt: skip
+    for more in ([], [in_runtime("other", "")]):
+        palette = make_palette()
+        async with palette.run(entries + more) as flow:
+            assert bool(flow.run.engines()) == bool(more)
+            for id, frames in stacks.items():
+                _, *lines = (await flow.ask(id))[0]["error"]["stack"].split("\n    ")
+                assert (lines[: len(frames)] if more else lines) == frames
+            async with httpx.AsyncClient(trust_env=False, timeout=60) as client:
+                for body, charset, status in bodies:
+                    headers = {"content-type": f"application/json{charset}"}
+                    url = f"http://127.0.0.1:{palette.port}/p"
+                    response = await client.post(url, content=body, headers=headers)
+                    assert response.status_code == status
 
 
 @pytest.mark.asyncio

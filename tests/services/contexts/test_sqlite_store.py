@@ -5,6 +5,7 @@ import math
 import sqlite3
 import subprocess
 import sys
+from contextlib import closing
 
 import pytest
 from hypothesis import given
@@ -14,6 +15,7 @@ from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.contexts import SqliteStore
+from vgd_kernel.services.contexts.sqlite_store import ValueFile
 
 pytestmark = pytest.mark.asyncio
 
@@ -37,6 +39,25 @@ async def test_values_are_there_again_without_loss(tmp_path):
     again = opened(tmp_path / "context.sqlite")
     assert again.values == {"tab": values}
     await again.backend.close()
+
+
+async def test_keys_keep_their_order_also_in_a_file_without_ranks(tmp_path):
+    path = tmp_path / "context.sqlite"
+    with closing(ValueFile(path)) as file:  # as earlier versions wrote it
+        file.write({("kept", "tab", key): b"\x01" for key in "mc"})
+    for steps, keys in [("z a b", "cmzab"), ("c- c", "mzabc"), ("a- z- y", "mbcy"), ("", "mbcy")]:
+        store = opened(path)
+        for step in steps.split():
+            store.set("tab", step[0], UNDEFINED if step[1:] else 1)
+        await store.backend.close()
+        again = opened(path)
+        assert "".join(again.keys("tab")) == keys
+        await again.backend.close()
+    store = opened(path)
+    store.remove("tab")
+    await store.backend.close()
+    with closing(ValueFile(path)) as file:
+        assert file.load() == {}
 
 
 @given(
@@ -102,7 +123,9 @@ async def test_a_value_that_cannot_be_read_is_left_out_and_stays_in_the_file(tmp
     again.set("tab", "good", 3)
     await again.backend.close()
     connection = sqlite3.connect(path)
-    assert connection.execute("SELECT count(*) FROM value").fetchone() == (2,)
+    assert connection.execute(
+        "SELECT count(*) FROM value WHERE store = CAST('kept' AS BLOB)"
+    ).fetchone() == (2,)
     connection.close()
 
 

@@ -11,7 +11,8 @@ from __future__ import annotations
 
 import logging
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from contextlib import suppress
 from functools import partial
 from itertools import islice
 from typing import Any, Protocol, cast
@@ -39,6 +40,9 @@ LOGS = ":log"
 
 MODES = ":mode"
 """A pseudo-store: the scope is a node, and the value is the mode in which its log was written."""
+
+RANKS = ":rank"
+"""A pseudo-store: the value is the rank of a context key in its scope (`KeyOrder`)."""
 
 MAX_BYTES = 8 * 1024 * 1024
 """Larger values are not saved, because every change would rewrite them in full."""
@@ -78,6 +82,58 @@ def _warn(text: str) -> None:
     logger.warning("%s", text)
 
 
+class KeyOrder:
+    """Records the insertion order of context keys, because rows are stored in no order.
+
+    Keys sort by rank and then by name. Rank 0 has no row, so a new key costs at most one more.
+
+    Attributes:
+        ranks: The values of the `RANKS` rows.
+    """
+
+    def __init__(self, rows: Mapping[Key, bytes], decode: Callable[[bytes], Any]) -> None:
+        self.ranks: dict[Key, int] = {}
+        self._names: dict[tuple[str, str], list[Any]] = {}
+        for key, data in rows.items():
+            if key[0] == RANKS:
+                with suppress(ValueError, TypeError):
+                    self.ranks[key] = int(decode(data))
+        for key in self.sort(key for key in rows if key[0][0] != ":"):
+            self._names.setdefault(key[:2], []).append(key[2])
+
+    def sort(self, keys: Iterable[Key]) -> list[Key]:
+        """Return stored keys in the order of their scopes, without the `RANKS` rows."""
+        return sorted(
+            (key for key in keys if key[0] != RANKS),
+            key=lambda key: (self.ranks.get(_rank_key(*key), 0), key),
+        )
+
+    def update(self, store: str, scope: str, keys: Iterable[Any]) -> list[Key]:
+        """Take the current keys of a scope, and return the rows that have changed."""
+        before, names = self._names.pop((store, scope), []), list(keys)
+        if names:
+            self._names[store, scope] = names
+        changed, last = [], (0, "")
+        if before and names[: len(before)] == before:  # keys were only added
+            names = names[len(before) - 1 :]
+        else:
+            gone = (_rank_key(store, scope, name) for name in set(before).difference(names))
+            changed = [key for key in gone if self.ranks.pop(key, 0)]
+        for name in map(str, names):
+            key = _rank_key(store, scope, name)
+            rank = self.ranks.get(key, 0)
+            if (rank, name) < last:
+                rank = self.ranks[key] = last[0] + (name < last[1])
+                changed.append(key)
+            last = rank, name
+        return changed
+
+
+def _rank_key(store: str, scope: str, name: str) -> Key:
+    """Return the key of a rank. No flow has its scope, so earlier versions ignore the row."""
+    return RANKS, f":{store}:{scope}", name
+
+
 class ChangeTracker:
     """Finds the values that changed since the previous scan."""
 
@@ -91,6 +147,7 @@ class ChangeTracker:
         on_warning: Callable[[str], object] = _warn,
         encode_piece: Callable[[Any], bytes] | None = None,
         encode_typed: Callable[[Any], bytes] | None = None,
+        order: KeyOrder | None = None,
     ) -> None:
         """Track the node states and the stores without a backend.
 
@@ -101,7 +158,9 @@ class ChangeTracker:
             on_warning: Logs a warning, once for each value that cannot be saved.
             encode_piece: A fallback for held messages that ``encode`` rejects, such as tables.
             encode_typed: Keeps JavaScript's types; only node states fall back to ``encode``.
+            order: The order of the keys in ``known``; without it, no order is saved.
         """
+        self._order = order
         self._warn = on_warning
         self._encode_piece = encode_piece
         self._pending: dict[tuple[int, ...], tuple[Any, bytes | str]] = {}  # or the error
@@ -141,7 +200,10 @@ class ChangeTracker:
             marked |= dict.fromkeys(self._keys())
         for key in marked:
             store = self._contexts.stores.get(key[0])
-            yield from self._changed(key, UNDEFINED if store is None else store.exact(*key[1:]))
+            if key[0] != RANKS:
+                yield from self._changed(key, store.exact(*key[1:]) if store else UNDEFINED)
+        if self._order is not None:
+            yield from self._rank_changes(self._order, marked, whole=whole)
         custody = self._contexts.custody
         has_logs = custody is not None and custody.is_on
         states: Mapping[str, Mapping[str, Any]] = (
@@ -163,6 +225,16 @@ class ChangeTracker:
             yield from self._log(DEAD_LETTERS, Backlog(lambda: custody.dead_letters))
         if has_logs:
             yield from self._held_changes()
+
+    def _rank_changes(
+        self, order: KeyOrder, marked: Collection[Key], *, whole: bool
+    ) -> Iterator[tuple[Key, bytes | None]]:
+        keys = [key for key in marked if key[0] == RANKS]  # their write has failed
+        for name, scope in {key[:2] for key in marked if key[0] != RANKS}:
+            store = self._contexts.stores.get(name)
+            keys += order.update(name, scope, store.table(scope) if store else ())
+        for key in (*keys, *(order.ranks if whole else ())):
+            yield from self._changed(key, order.ranks.get(key, UNDEFINED))
 
     def _held_changes(self) -> Iterator[tuple[Key, bytes | None]]:
         holders = self._contexts.holders
@@ -349,7 +421,7 @@ class ChangeTracker:
                 failed.setdefault(key[1], []).append(key[2])
                 continue
             self._digests[key] = _UNSAVED
-            if key[0][0] != ":":
+            if key[0][0] != ":" or key[0] == RANKS:
                 self._marked[key] = None
         for name, names in failed.items():
             self._logs.setdefault(name, HeldLog()).invalidate(names)

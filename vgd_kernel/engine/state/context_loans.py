@@ -145,10 +145,12 @@ class Loans:
         known = self._home.get((name, scope), {}).pop(key, None)
         return [] if known is not None and known.matches(value) else [value]
 
-    def save(self, name: str, scope: ScopeId, key: str, value: Any) -> None:
-        """Store the copy of a value that Node.js owns."""
+    def save(self, name: str, scope: ScopeId, key: str, value: Any, is_new: bool = False) -> None:
+        """Store the copy of a value that Node.js owns. A key that was added again moves last."""
         store, home = self._contexts.stores[name], self._home.get((name, scope))
         if _is_shared(store) or (home is not None and key not in home):
+            if is_new:
+                store.put(scope, key, UNDEFINED)
             store.put(scope, key, value)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from vgd_kernel.engine.planning.differences import References, differences
-from vgd_kernel.engine.state.change_tracker import ENTRIES, STATES
+from vgd_kernel.engine.state.change_tracker import ENTRIES, RANKS, STATES
 from vgd_kernel.features.healing.incidents import Step
 from vgd_kernel.features.healing.inventory import Holding
 from vgd_kernel.features.healing.losses import RISKS, Facts, Inventory, assessed
@@ -69,7 +69,7 @@ class Assessment:
         """Return what is saved of a replica that does not run."""
         inventory = {}
         for store, scope in await asyncio.to_thread(self._states.scopes, id):
-            if store != ENTRIES and scope != "global":
+            if store not in (ENTRIES, RANKS) and scope != "global":
                 # a scope is NODE:CONTAINER, and the id of a node in a subflow INSTANCE-NODE
                 parts = scope.split(":")
                 within = [*parts, *(part.partition("-")[0] for part in parts)]

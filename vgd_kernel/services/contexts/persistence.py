@@ -22,6 +22,7 @@ from vgd_kernel.engine.state.change_tracker import (
     MAX_BYTES,
     ChangeTracker,
     Key,
+    KeyOrder,
     OversizeError,
     to_snapshot,
 )
@@ -173,6 +174,7 @@ class StatePersister:
             on_warning=self._on_warning,
             encode_piece=self._encode_piece,
             encode_typed=partial(_encode, encode=encode_context),
+            order=KeyOrder(saved, decode),
         )
 
     def _later(self, delay_s: float) -> None:
@@ -435,8 +437,8 @@ def read_saved(saved: Mapping[Key, bytes]) -> Mapping[str, Any] | None:
     tracker needs are also computed here, since bytes objects cache them.
     """
     values = {}
-    for key, data in saved.items():
-        hash(data)
+    for key in KeyOrder(saved, decode).sort(saved):
+        hash(data := saved[key])
         for value in _decoded(key, data):
             values[key] = value
     return to_snapshot(values) if values else None

@@ -1,12 +1,13 @@
 """A context store that saves values losslessly in SQLite, one row per key."""
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine.state.change_tracker import RANKS, KeyOrder
 from vgd_kernel.model.runtime.context_stores import ScopeId
-from vgd_kernel.services.contexts.encoding import decode, encode_context
+from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.sqlite import Database
 
@@ -103,15 +104,17 @@ class SqliteStore:
         self._name = name
         self._file = ValueFile(path)
         self.values: dict[ScopeId, dict[Any, Any]] = {}
-        for (store, scope, key), data in self._file.load().items():
-            if store == name:
-                self._take(scope, key, data)
+        rows = self._file.load()
+        self._order = KeyOrder(rows, decode)
+        for key in self._order.sort(key for key in rows if key[0] == name):
+            self._take(*key[1:], rows[key])
         self._stored_keys = {scope: set(values) for scope, values in self.values.items()}
         self._writer: WriteBehind[Key] = WriteBehind(
             f"the context store {name} in {path}",
             self._encode,
             self._file.write,
             interval_s=flush_interval_s,
+            related=self._changed_ranks,
         )
 
     def _take(self, scope: ScopeId, key: str, data: bytes) -> None:
@@ -130,7 +133,13 @@ class SqliteStore:
         for key in self._stored_keys.pop(scope, ()):
             self._writer.mark((self._name, scope, key))
 
+    def _changed_ranks(self, keys: Iterable[Key]) -> Iterator[Key]:
+        for store, scope in {key[:2] for key in keys if key[0] != RANKS}:
+            yield from self._order.update(store, scope, self.values.get(scope, ()))
+
     def _encode(self, key: Key) -> bytes | None:
+        if key[0] == RANKS:
+            return encode(rank) if (rank := self._order.ranks.get(key)) else None
         self.synchronize(key[1])
         values = self.values.get(key[1], {})
         return encode_context(self.exact(*key[1:])) if key[2] in values else None

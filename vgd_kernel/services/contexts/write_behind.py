@@ -8,7 +8,7 @@ import asyncio
 import logging
 import sqlite3
 import time
-from collections.abc import Callable, Hashable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
 from typing import Generic, TypeVar
 
 from vgd_kernel.model.errors import PlatformError
@@ -37,6 +37,7 @@ class WriteBehind(Generic[KeyT]):
         write: Write[KeyT],
         *,
         interval_s: float,
+        related: Callable[[Iterable[KeyT]], Iterable[KeyT]] = lambda keys: (),
     ) -> None:
         """Configure the buffer.
 
@@ -46,7 +47,9 @@ class WriteBehind(Generic[KeyT]):
                 previously written value stays.
             write: Writes a batch; raises OSError or sqlite3.Error on failure.
             interval_s: Time from the first mark to the write.
+            related: Returns further keys to write with the marked ones.
         """
+        self._related = related
         self._what = what
         self._encode = encode
         self._write = write
@@ -80,7 +83,7 @@ class WriteBehind(Generic[KeyT]):
             if self._timer is not None:
                 self._timer.cancel()
                 self._timer = None
-            keys, self._marked = tuple(self._marked), {}
+            keys, self._marked = (*self._marked, *self._related(self._marked)), {}
             if not keys:
                 return True
             self._writing = frozenset(keys)

@@ -120,6 +120,8 @@ class Key {
   savedAt = 0;
   changedAt = 0;
   digest = '';
+  /** It was added to its scope since the last save. Python must get such keys in that order. */
+  isNew = false;
   isJournaled = false;
   isTouched = false;
   isLive = false;
@@ -171,6 +173,13 @@ class Key {
     this.hasChanged(markRestored);
   }
 
+  moveLast() {
+    this.isNew = true;
+    this.scope.keys.delete(this.name);
+    this.scope.keys.set(this.name, this);
+    if (unsaved.delete(this)) unsaved.add(this);
+  }
+
   touch() {
     if (this.isTouched) return;
     this.isTouched = true;
@@ -188,10 +197,12 @@ class Key {
     }
     this.isJournaled = this.isTouched = false;
     this.savedAt = performance.now();
-    const wasExact = this.isExact;
+    const { isExact: wasExact, isNew } = this;
+    this.isNew = false;
+    if (isNew) this.digest = '';
     if (this.hasChanged(examine.bind(null, new Map()))) {
       this.changedAt = this.savedAt;
-      codec.withSubclasses(() => border.notify('context.save', ...this.record));
+      codec.withSubclasses(() => border.notify('context.save', ...this.record, isNew));
     }
     if (wasExact && !this.isExact && !this.isLive)
       border.notify('context.inexact', ...this.scope.place, this.name);
@@ -273,7 +284,7 @@ function saveDue() {
   const now = performance.now();
   const pauseMs = key =>
     Math.max(key.size / SAVED_BYTES_PER_MS, unsaved.has(key) ? 0 : key.savedAt - key.changedAt);
-  const isDue = key => now - key.savedAt >= Math.min(LATEST_SAVE_MS, pauseMs(key));
+  const isDue = key => key.isNew || now - key.savedAt >= Math.min(LATEST_SAVE_MS, pauseMs(key));
   save([...new Set([...unsaved, ...exposed])].filter(isDue));
   timer = unsaved.size + exposed.size ? timer.refresh() : undefined;
 }
@@ -318,6 +329,7 @@ function createStore(name, memory, { normalisePropertyExpression }) {
     if (!key && !isSet && !scope.isShared) return;
     if (!key) scope.keys.set(root, (key = new Key(scope, root, scope.isShared)));
     if (key.isAway) key.take();
+    if (isSet && !scope.isShared && !(root in scope.values)) key.moveLast();
     if (isSet || scope.isShared || isObject(scope.values[root])) key.touch();
   }
 
@@ -375,7 +387,9 @@ function recall(store, id, name) {
   else if (scope && name === undefined) save(doubtful(scope));
   else if (scope) {
     const key = scope.keys.get(name);
-    if (key) save([Object.assign(key, { isAway: true })]);
+    if (!key || key.isNew || !(name in scope.values))
+      for (const each of unsaved) if (each.isNew && each.scope === scope) each.save();
+    if (scope.keys.has(name)) save([Object.assign(key, { isAway: true })]);
     else scope.keys.set(name, new Key(scope, name, true));
   }
 }

@@ -79,6 +79,7 @@ class Needs:
     Attributes:
         env: Names of environment variables.
         env_known: Whether ``env`` lists every variable that exists.
+        lists_keys: Whether it may call ``keys`` of a context.
         scopes: The keys by scope. None means all keys.
         stores: The named context stores, with the default first.
         in_subflow: Whether ``$parent.`` refers to another flow rather than the global context.
@@ -101,6 +102,7 @@ class Needs:
             self.scopes[scope] = named if len(quoted) == uses else None
         if re.search(r"\bcontext\s*\[|\beval\b", source):  # it may compute the name of a scope
             self.scopes = dict.fromkeys(_SCOPES)
+        self.lists_keys = bool(re.search(r"(?<!\bObject\.)\bkeys\s*\(", source))
         self.stores = tuple(ctx.context("global").stores)
         self.in_subflow = ctx.env("NR_SUBFLOW_ID") is not UNDEFINED
         self._above: set[tuple[str, str]] = set(_PARENTS.findall(source))

@@ -69,6 +69,7 @@ class Replica:
         self.linked: set[Any] = set()
         self._collections: set[Any] = set()  # values that are a Map or a Set
         self._python_only: set[Any] = set()  # values that lose something on their way to it
+        self._is_ordered = True  # the engine adds keys in the order in which it gets them
         mirror.replicas.append(self)
 
     def refresh(self, keys: Collection[str] | None) -> None:
@@ -88,6 +89,14 @@ class Replica:
             for key in _among(self.patches, keys):
                 self._send_patches(key)
 
+    def refresh_order(self) -> None:
+        """Queue the order of the keys, if the engine's may differ."""
+        if not self._is_ordered:
+            self._is_ordered, mirror = True, self.mirror
+            self.engine.queue(
+                self.number, "", "order", [*map(str, mirror.store.table(mirror.scope))]
+            )
+
     def refresh_linked(self) -> None:
         """Queue Python's changes of linked values, which a report would otherwise overwrite."""
         if keys := self.linked.intersection((*self.patches, *self.mirror.references)):
@@ -104,6 +113,7 @@ class Replica:
 
     def _send(self, key: Any) -> None:
         mirror, engine = self.mirror, self.engine
+        self._is_ordered = False
         mirror.fetch(key, to_share=True)
         value = mirror.store.table(mirror.scope).get(key, UNDEFINED)
         self.patches.pop(key, None)
@@ -417,7 +427,7 @@ class NodeContexts:
     """
 
     def __init__(self, engine: Replicas, needs: Needs, ctx: Context) -> None:
-        self._engine = engine
+        self._engine, self._lists_keys = engine, needs.lists_keys
         self._uses: list[tuple[Replica, Collection[str] | None]] = []
         self.places: dict[str, list[list[Any]]] = {}
         for name, parents, keys in needs.places():
@@ -435,6 +445,8 @@ class NodeContexts:
         """Queue the engine's missing updates for the values that the code may use."""
         for replica, keys in self._uses:
             replica.refresh(keys)
+            if self._lists_keys:
+                replica.refresh_order()
         for replica in self._engine.linking if self._uses else ():
             replica.refresh_linked()
         if self._seed and (current := fingerprint(self._seed)) != self._seed_fingerprint:

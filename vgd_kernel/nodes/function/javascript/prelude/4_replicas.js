@@ -123,6 +123,8 @@ function assign(self, place, key, input) {
     return;
   }
   const how = value === valueIn(slot) ? SET : REPLACED;
+  // The host must get new keys in the order in which they were added.
+  if (!Object.hasOwn(place.values, key) && usedSlots.delete(slot)) usedSlots.add(slot);
   if (value === undefined) {
     delete place.values[key];
     slot.wasDeleted = true;
@@ -321,11 +323,16 @@ function applyPatch(slot, [kind, path, ...rest]) {
   else putChild(parent, last, rest[0]);
   for (const each of parents) slot.journal?.rebase(each);
 }
+function moveLast(values, key) {
+  const value = values[key];
+  if (Object.hasOwn(values, key) && delete values[key]) values[key] = value;
+}
 function applyUpdate(number, key, kind, content, isFaithful, isPatchable) {
   if (kind === 'seed') return Object.assign(nodes.get(key)?.seed ?? {}, receive(content));
   if (kind === 'close') return places.delete(number);
   const place = places.get(number);
   if (place === undefined || key === '__proto__') return;
+  if (kind === 'order') return content.forEach(each => moveLast(place.values, each));
   if (kind === 'delete') return delete place.values[key] && place.slots.delete(key);
   const slot = slotOf(place, key);
   slot.isFaithful = isFaithful;
