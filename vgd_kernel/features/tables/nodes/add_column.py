@@ -126,6 +126,7 @@ class AddColumn(TableStep):
                 )
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
         if is_loose and ("decimal_math" in code or "decimal_remainder" in code):
+            yield f"note_unscaled({table}, {literal(name)})"
             table.warn(
                 f'Column "{name}" is calculated from decimals and floats, or has over 38 digits, '
                 "so it has no fixed number of places, and files may get different types. Use "

@@ -9,12 +9,14 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 from pyarrow import parquet
+from typed_tables import STORED_COLUMNS, typed_array
 
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, write_rows
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
+from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, for_excel, write_rows
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.parquet import _excerpt
 
@@ -81,3 +83,39 @@ def test_far_dates_pass_through_a_flow(tmp_path):
         run.wait(None)
     assert parquet.read_table(tmp_path / "b.parquet")["d"].combine_chunks().equals(days)
     assert "-infinity,1\n10000-01-01,2" in (tmp_path / "b.csv").read_text()
+
+
+@pytest.mark.parametrize("name", [name for name in STORED_COLUMNS if name != "hash"])
+def test_a_declared_type_does_not_depend_on_the_values(name):
+    (kind, values), types = STORED_COLUMNS[name], set()
+    for cells in (values, [None], []):
+        frame = from_arrow(pa.table({"c": typed_array(cells, kind)}))
+        with closing(sqlite3.connect(":memory:")) as database:
+            warnings = write_rows(frame, database, "t")
+            stored = database.execute("PRAGMA table_info(t)").fetchone()[2]
+        types.add((stored, str(to_arrow(frame).schema.types), *warnings))
+    assert len(types) == 1
+
+
+@pytest.mark.parametrize("expression", ["m / 60 * p", "m / 8 + p", "-(m / 60 * p)"])
+def test_decimals_calculated_with_floats_have_one_type(expression):
+    table = pa.table({"s": [*"abc"], "m": [86, 6, None], "p": pa.array([Decimal("0.45")] * 3)})
+    step = AddColumn(column="r", mode="expression", expression=expression)
+    for rows in (table, table[1:2], table[2:], table[:0]):
+        frame, _ = step.apply(from_arrow(rows))
+        assert to_arrow(frame)["r"].type == pa.decimal128(38, 18)
+        assert to_arrow(frame)["r"].to_pylist() == frame["r"].tolist()
+
+
+def test_decimals_with_more_places_are_not_rounded_to_the_usual_type():
+    table = from_arrow(pa.table({"f": [1.5e-20], "p": [Decimal("0.5")]}))
+    frame, _ = AddColumn(column="r", mode="expression", expression="f * p").apply(table)
+    assert to_arrow(frame)["r"].to_pylist() == [Decimal("7.5e-21")]
+
+
+@pytest.mark.parametrize("dtype", [object, "category", pd.ArrowDtype(pa.binary())])
+def test_bytes_are_written_in_hexadecimal(dtype):
+    frame = pd.DataFrame({"n": [1, 2, 3], "b": pd.Series([b"\x01\xff", b"=1", None], dtype=dtype)})
+    lines = for_csv(frame).to_csv(index=False).splitlines()
+    assert lines[1:] == [r"1,\x01ff", r"2,\x3d31", "3,"]
+    assert for_excel(frame["b"]) == [r"\x01ff", r"\x3d31", None]

@@ -15,7 +15,11 @@ from typing import Any
 import pandas as pd
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_objects,
+    held_columns,
+    to_arrow,
+)
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
 from vgd_kernel.features.tables.stored_times import fits_float, with_stored_time_format
 
@@ -55,6 +59,11 @@ def duration_text(duration: datetime.timedelta) -> str:
     return "-" * (duration.days < 0) + clock + fraction.rstrip("0").rstrip(".")
 
 
+def bytes_as_text(cell: Any) -> Any:
+    r"""Return bytes as PostgreSQL writes them, such as \x01ff, and other cells as they are."""
+    return rf"\x{cell.hex()}" if isinstance(cell, bytes) else cell
+
+
 def cells_of(column: pd.Series) -> list[Any]:
     """Return Python's values, with None for an empty cell."""
     if str(column.dtype).lower() == "float32":  # else 0.1 becomes 0.10000000149011612
@@ -69,6 +78,9 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         if column.dtype.kind in ("iuf" if decimal == "." else "iu"):
             continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
+        if kind in ("bytes", "mixed", "mixed-integer"):
+            cells = [bytes_as_text(cell) for cell in column]
+            frame[name] = column = pd.Series(cells, column.index, dtype=object)
         if kind in ("decimal", "mixed", "mixed-integer"):
             frame[name] = column = spell_cells(column)
         if kind.startswith("timedelta"):
@@ -76,11 +88,7 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         elif kind in ("decimal", "floating", "integer", "mixed-integer-float"):
             if decimal != "." and column.dtype not in ("float64", "int64"):
                 frame[name] = column.astype("string").str.replace(".", decimal)
-        elif (
-            kind != "bytes"
-            and column.dtype.kind in "OU"
-            and column.astype("string").str.match(FORMULA).any()
-        ):
+        elif column.dtype.kind in "OU" and column.astype("string").str.match(FORMULA).any():
             frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
     return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
 
@@ -144,13 +152,17 @@ def write_rows(
     frame: pd.DataFrame, database: sqlite3.Connection, table: str, *, appends: bool = False
 ) -> list[str]:
     """Fill a table in one transaction, unlike ``to_sql``, and return warnings."""
-    frame, sheet = as_objects(plain(frame)), table
+    declared = held_columns(frame := plain(frame))
+    frame, sheet = as_objects(frame), table
     if frame.columns.empty:
         raise ValueError("the incoming table is empty and has no columns")
     if len({name.encode().lower() for name in frame.columns}) < frame.shape[1]:
         raise ValueError("two columns have the same name, apart from case. Rename one of them")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
     contents = {name: pd.api.types.infer_dtype(frame[name]) for name in frame.columns}
+    for at, kind in declared.items():  # a column without values has its type too
+        if match := re.match(r"date|decimal|\w*binary", str(kind)):
+            contents[frame.columns[at]] = "bytes" if "binary" in match[0] else match[0]
     types = {n: {"bytes": "BLOB", "date": "DATE"}.get(x, "TEXT") for n, x in contents.items()}
     columns = [f"{sql_name(n)} {kinds.get(frame[n].dtype.kind, types[n])}" for n in frame.columns]
     rows = (
@@ -262,7 +274,7 @@ def for_excel(column: pd.Series) -> list[Any]:
             is_date = isinstance(cell, datetime.date) and not getattr(cell, "tzinfo", None)
             is_exact = cell is None or (is_date and cell.year >= 1900)
         if not is_exact:
-            cells[at] = str(spell_cell(cell))
+            cells[at] = str(spell_cell(bytes_as_text(cell)))
             if len(cells[at]) > EXCEL_CHARACTERS:
                 raise ValueError(
                     f'row {at + 1}, column "{column.name}" has {len(cells[at]):,} '

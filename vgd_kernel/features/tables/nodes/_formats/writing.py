@@ -155,7 +155,8 @@ def write(
     lost += merged_blanks(set(blanks(frame, style.format)))
     if style.format == "parquet" and not style.appends:
         empty = (name for name, x in frame.items() if x.dtype == object and not x.count())
-        if names := [str(name) for name in empty if not arrow_columns.is_empty_text(frame, name)]:
+        untyped = (name for name in empty if not arrow_columns.is_unscaled(frame, name))
+        if names := [str(name) for name in untyped if not arrow_columns.is_empty_text(frame, name)]:
             lost.append(
                 f"Without values or a type, {listed(names)} got Parquet's type null. {_SET_TYPE}"
             )

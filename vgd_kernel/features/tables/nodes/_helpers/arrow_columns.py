@@ -20,7 +20,8 @@ ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
 """The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats.
 
-It also has the time zones that were guessed from UTC offsets, and the `zero_notes`.
+It also has the time zones that were guessed from UTC offsets, the `zero_notes`, and the columns of
+`note_unscaled`.
 """
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
@@ -86,6 +87,8 @@ def with_string_types(frame: Any, sources: Any) -> Any:
     """Return a table after noting the string types of the tables that it was made from."""
     notes = [json.loads(text) for each in sources if (text := each.attrs.get(STRING_TYPES))]
     if notes:
+        own = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+        notes.append({key: note for key, note in own.items() if key.startswith("unscaled ")})
         frame.attrs[STRING_TYPES] = json.dumps({k: x[k] for x in reversed(notes) for k in x})
     return frame
 
@@ -120,6 +123,21 @@ def note_zeros(frame: Any, zeros: dict[str, str]) -> Any:
         notes |= {f"zeros {name}": note for name, note in zeros.items()}
         frame.attrs[STRING_TYPES] = json.dumps(notes)
     return frame
+
+
+def note_unscaled(frame: Any, name: str) -> Any:
+    """Return a table after noting a column of calculated decimals that have no fixed scale."""
+    notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+    frame.attrs[STRING_TYPES] = json.dumps(notes | {f"unscaled {name}": "decimal"})
+    return frame
+
+
+def is_unscaled(frame: Any, name: Any) -> bool:
+    """Return whether a column of `note_unscaled` still has decimals, or no values."""
+    is_noted = f"unscaled {name}" in json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+    if not (is_noted and frame[name].dtype == object):
+        return False
+    return not frame[name].count() or pd.api.types.infer_dtype(frame[name]) == "decimal"
 
 
 def is_empty_text(frame: Any, name: Any) -> bool:
@@ -193,11 +211,21 @@ def _widened(kind: Any) -> Any:
     return pa.decimal128(38, kind.scale) if pa.types.is_decimal128(kind) else kind
 
 
+def _with_usual_scale(decimals: Any) -> Any:
+    """Return decimals with 18 places, as Spark infers them, unless that would change a value."""
+    import pyarrow as pa
+
+    try:
+        return decimals.cast(pa.decimal128(38, 18))
+    except pa.ArrowInvalid:
+        return decimals.cast(_widened(decimals.type))
+
+
 def to_arrow(frame: Any, schema: Any = None) -> Any:
     """Return the Arrow table to be written; no type depends on the size of the values."""
     import pyarrow as pa
 
-    frame = frame.copy(deep=False)
+    original, frame = frame, frame.copy(deep=False)
     for name, texts in zoned_times(frame).items():
         frame[name] = texts
     frame.attrs.pop(ARROW_TYPES, None)
@@ -207,7 +235,9 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
         is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()
-        if "decimal128" in str(field.type) and column.dtype == object:
+        if f"unscaled {field.name}" in notes and is_unscaled(original, field.name):
+            cells = _with_usual_scale(table[at])
+        elif "decimal128" in str(field.type) and column.dtype == object:
             cells = table[at].cast(_widened(field.type))
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
@@ -216,7 +246,7 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
             codes = pa.type_for_alias(own if "int" in own else "int32")
             codes = max(codes, field.type.index_type, key=lambda kind: kind.bit_width)
             if (labels := field.type.value_type) == pa.null():
-                cells = pa.nulls(len(table), pa.dictionary(codes, pa.string()))
+                cells = pa.nulls(len(table), pa.dictionary(codes, pa.string(), column.cat.ordered))
             else:
                 labels = pa.string() if own and labels == pa.large_string() else labels
                 cells = table[at].cast(pa.dictionary(codes, labels, field.type.ordered))
@@ -377,6 +407,7 @@ __all__ = (
     "as_objects",
     "held_columns",
     "is_guessed_zone",
+    "note_unscaled",
     "note_zeros",
     "note_zone",
     "with_string_types",
