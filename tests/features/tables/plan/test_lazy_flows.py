@@ -643,3 +643,27 @@ def test_the_step_that_runs_the_query_shows_its_time():
     events = finished(sales()).events()
     timed = {each.node for each in events if "duration_s" in (getattr(each, "details", 0) or ())}
     assert timed == {"read", "sum"}
+
+
+@pytest.mark.parametrize("lazy_rows", [1000, 10**9])
+@pytest.mark.parametrize("city", ["Bern", "Rome"])
+def test_a_damaged_partition_fails_only_a_flow_that_needs_it(monkeypatch, lazy_rows, city):
+    configure(monkeypatch, table_lazy_rows=lazy_rows)
+    rows = SALES.assign(kind=pd.Categorical(["a"] * ROWS))
+    rows["shop"] = rows["shop"].astype("Int64").mask(NUMBERS == 2)  # only Bern has a null
+    table = pa.Table.from_pandas(rows).replace_schema_metadata()
+    parquet.write_to_dataset(table, "parts", ["city"])
+    flows = {name: Flow(name) for name in ("Oslo", city)}
+    for name, flow in flows.items():
+        flow.read_table("parts").filter_rows(f'city = "{name}"').debug()
+    expected = finished(flows["Oslo"]).values()[0]
+    (path,) = Path(f"parts/city={city}").iterdir()
+    data = path.read_bytes()
+    footer = data[-8 - int.from_bytes(data[-8:-4], "little") :]
+    path.write_bytes(data[:4].ljust(len(data) - len(footer), b"\xff") + footer)
+    run = finished(flows["Oslo"])
+    assert not problems(run)
+    assert_frame_equal(run.values()[0], expected)
+    ((_, level, text),) = problems(finished(flows[city]))
+    assert level == "error"
+    assert f"city={city}" in text

@@ -6,6 +6,7 @@ import asyncio
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol
 
+from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import PlatformError
@@ -32,10 +33,14 @@ class Waiting(Protocol):
 class Planner(Protocol):
     """Builds and runs queries. A result of None means that an earlier node reported an error."""
 
-    def scan(self, ctx: Context, name: str, options: Options) -> Reading | str:
+    def scan(
+        self, ctx: Context, name: str, options: Options, *, has_failed: bool = False
+    ) -> Reading | str:
         """Return a reading whose table is deferred; blocks.
 
         Otherwise return why large files must be read into memory, or nothing for small ones.
+        If the reader ``has_failed``, Parquet partitions of any size are scanned, because a filter
+        may skip the damaged ones.
         """
 
     async def step(
@@ -74,7 +79,13 @@ async def scan_or_read(
         outcome = planner.scan(ctx, name, options)
         if not isinstance(outcome, str):
             return outcome
-        reading = read()
+        try:
+            reading = read()
+        except TableError:
+            retry = outcome or planner.scan(ctx, name, options, has_failed=True)
+            if isinstance(retry, str):
+                raise
+            return retry
         if outcome:
             reading.notes.append(f"The whole table was read into memory. {outcome}")
         return reading

@@ -41,7 +41,16 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
         raise NotScannedError("Column types are set for a Parquet file.")
     excerpts: dict[object, Part] = {}
     categories: dict[str, Any] = {}
-    rows, columns = 0, None
+    damaged: list[tuple[File, list[int]]] = []
+    rows, columns, intact = 0, None, None
+
+    def read_excerpt(file: File, source: Any, nulls: Sequence[int]) -> Part:
+        excerpt = file.at(scratch / "excerpt.parquet")
+        parquet.write_table(_excerpt(source, nulls), excerpt.path, compression="none")
+        reading = read_file(excerpt, options)
+        reading.warnings += utc_times(source.metadata)
+        return excerpt, reading
+
     for file in files:
         options.progress(f"checking {file.name}")
         if int96_unit(file.at(file.path)) != "ns":
@@ -53,17 +62,25 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
                 raise NotScannedError(
                     f"{file.name} has other columns or types than {files[0].name}."
                 )
-            _check_categories(source, categories)
             nulls = _null_counts(source)
             dtypes = str((schema.pandas_metadata or {}).get("columns"))
             gaps = tuple(cell.is_valid for _, cell in file.constants)
             pattern = dtypes, gaps, count > 0, *((each > 0, each == count) for each in nulls)
-            if pattern not in excerpts:
-                excerpt = file.at(scratch / "excerpt.parquet")
-                parquet.write_table(_excerpt(source, nulls), excerpt.path, compression="none")
-                excerpts[pattern] = excerpt, read_file(excerpt, options)
-                excerpts[pattern][1].warnings += utc_times(source.metadata)
             rows += count
+            try:
+                _check_categories(source, categories)
+                if pattern not in excerpts:
+                    excerpts[pattern] = read_excerpt(file, source, nulls)
+                    intact = intact or (file if count else None)
+            except (OSError, pa.ArrowInvalid):
+                if not file.constants:
+                    raise
+                damaged.append((file, nulls))  # the query fails unless it skips this partition
+    for file, nulls in damaged:  # their footers still say which columns have nulls
+        if intact is None:
+            raise NotScannedError("No partition can be read.")
+        with parquet.ParquetFile(intact.path) as source:
+            excerpts[file] = read_excerpt(file, source, [int(each > 0) for each in nulls])
     names = [name for name, _ in columns or ()]
     stored = pl.scan_parquet(files[0].path, glob=False, hive_partitioning=False).collect_schema()
 
@@ -80,7 +97,8 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
     whole = scan([file.path for file in files], _hive_schema(files, names))
     parts = [scan([file.path], {}) for file in files]
     read = [*excerpts.values()]
-    return Scan(whole, parts, joined(read, options), rows, max(0, len(read[0][1].frame) - 2))
+    first_rows = 0 if damaged else max(0, len(read[0][1].frame) - 2)
+    return Scan(whole, parts, joined(read, options), rows, first_rows)
 
 
 def _hive_schema(files: Sequence[File], names: list[str]) -> Mapping[str, pl.DataType]:

@@ -46,15 +46,18 @@ class LazyPlanner:
         self._has_scanned = False
         self._busy: list[str] = []
 
-    def scan(self, ctx: Context, name: str, options: Options) -> Reading | str:
+    def scan(
+        self, ctx: Context, name: str, options: Options, *, has_failed: bool = False
+    ) -> Reading | str:
         from vgd_kernel.features.tables.nodes._formats.sources import local_files
 
         try:
             paths = local_files(name, options.guard)
-            format = _format_if_large(paths, options, self._settings.table_lazy_rows)
+            min_rows = self._settings.table_lazy_rows
+            format = _format_if_large(paths, options, min(min_rows, 1) if has_failed else min_rows)
         except (OSError, ValueError):
             return ""  # the reader reports it
-        if not format:
+        if not format or (has_failed and not (format == "parquet" and "=" in paths[0].parent.name)):
             return ""
         if not _has_polars():
             return 'To stream large files, run pip install "polars>=2.2".'
