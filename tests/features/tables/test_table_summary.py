@@ -22,6 +22,7 @@ DAY = datetime.date(2025, 3, 1)
         (pd.array([20_000, None, 30_000], dtype="Int64"), "number", 2, "20,000 to 30,000"),
         ([DAY, DAY.replace(month=4)], "date", 2, "2025-03-01 to 2025-04-01"),
         (pd.to_datetime(["2025-03-01 08:00Z", None]), "date", 1, "2025-03-01T08:00"),
+        ([pd.Timestamp("2025-03-01 00:30", tz="Europe/Berlin")], "date", 1, "2025-03-01T00:30"),
         ([True, False, True], "boolean", 3, "2 values"),
         (pd.Categorical(["a"], categories=["a", "b"]), "text", 1, "1 value"),
         ([[1], {"a": 2}, [1]], "text", 3, "2 values"),

@@ -103,6 +103,8 @@ def _histogram(present: pd.Series[Any], kind: str) -> dict[str, Any]:
         numbers = numbers[np.isfinite(numbers)]
     elif kind == "date":
         moments = pd.to_datetime(present, utc=True, errors="coerce").dropna()
+        if zone := getattr(next(iter(present), None), "tzinfo", None):  # as the cells show them
+            moments = moments.dt.tz_convert(zone)
         numbers = moments.dt.tz_localize(None).to_numpy(dtype="datetime64[s]").astype(float)
     else:
         counts = _counts(present)
