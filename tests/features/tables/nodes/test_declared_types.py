@@ -112,7 +112,8 @@ def test_declared_text_is_not_merged_and_other_conversions_are_logged(path):
     save(table, path)
     reading = read(path)
     assert reading.frame["release"].tolist() == table["release"]
-    assert '"3.1" and "3.10" would be the same number' in reading.warnings[0]
+    assert not reading.warnings
+    assert any('"3.1" and "3.10" would be the same number' in text for text in reading.notes)
     assert reading.frame["area"].tolist() == [10115, pd.NA, 20095]
     assert reading.notes[-1].startswith('The text in "area" was read as numbers.')
     exact = read(path, keeps_types=True)
@@ -311,7 +312,9 @@ def test_excel_keeps_the_day_of_its_last_microsecond_and_warns():
 @pytest.mark.parametrize(
     ("suffix", "texts", "values", "warning"),
     [
-        ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], "would be the same number"),
+        ("jsonl", ['{"v": "3.1"}', '{"v": "3.10"}'], ["3.1", "3.10"], None),
+        ("jsonl", ['{"v": "A1"}', '{"v": "7"}'], ["A1", "7"], None),
+        ("jsonl", ['{"v": "A1"}', '{"v": 7}'], ["A1", "7"], "number in 1.jsonl"),
         ("jsonl", ['{"v": "3.1"}', '{"v": "3.20"}'], [3.1, 3.2], None),
         ("csv", ["n,v\n1,1.200", "n;v\n1;2,5"], [1.2, 2.5], "a decimal comma in 1.csv"),
     ],

@@ -519,7 +519,7 @@ def test_appending_warns_when_local_times_change():
     assert "from UTC+01:00 to UTC+02:00" in warning
 
 
-@pytest.mark.parametrize(("other", "total", "warnings"), [("3", 4.2, 1), ("3,5", 1203.5, 0)])
+@pytest.mark.parametrize(("other", "total", "warnings"), [("3", 4.2, 1), ("3,5", 1203.5, 1)])
 def test_a_point_that_may_separate_thousands_is_reported(other, total, warnings):
     group = step("group rows", summaries=[{"column": "n"}])
     result, texts = group.apply(pd.DataFrame({"n": ["1.200", other]}))

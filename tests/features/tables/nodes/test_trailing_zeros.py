@@ -41,7 +41,7 @@ def names_fw(step, *tables):
 
 def test_a_join_warns_if_the_keys_were_spelled_differently():
     padded, short = read(PADDED), read(SHORT)
-    assert not padded.warnings
+    assert "may hold versions" in padded.warnings[0]
     assert names_fw(JOIN, padded.frame, TEXTS)
     assert names_fw(JOIN, short.frame, padded.frame)
     assert names_fw(JOIN, read('{"fw": "3.1"}').frame, read('{"fw": "3.10"}').frame)
@@ -75,7 +75,8 @@ def test_appended_keys_warn_when_they_are_compared():
 
 def test_declared_text_that_is_no_price_warns_when_it_is_read():
     assert "trailing zeros" in read('[{"fw": "3.9"}, {"fw": "3.10"}]').warnings[0]
-    assert not read('[{"fw": "4.25"}, {"fw": "3.10"}]').warnings
+    assert "versions" in read('[{"fw": "4.25"}, {"fw": "3.10"}]').warnings[0]
+    assert not read('[{"due": "4.25"}, {"due": "3.10"}]').warnings
 
 
 @pytest.mark.parametrize(
@@ -169,3 +170,35 @@ def test_a_quotient_times_a_decimal_is_rounded_like_the_exact_product():
     step = AddColumn(column="due", mode="expression", expression="round(m / 60 * p, 2)")
     exact = [(m * p / 60).quantize(Decimal("0.01"), "ROUND_HALF_UP") for m, p in rows]
     assert step.apply(table)[0]["due"].tolist() == exact
+
+
+@pytest.mark.parametrize(
+    "step",
+    [
+        GroupRows(summaries=[{"column": "fw", "function": "sum"}]),
+        SortRows(by=[{"column": "fw"}]),
+        where("fw > 5"),
+        where("fw < other"),
+        JoinTables(keys=[{"column": "fw"}], how="asof"),
+    ],
+)
+@pytest.mark.parametrize(
+    ("cells", "reading"),
+    [
+        (["1.200", "1.300"], '"1.200" was read as 1.2,'),
+        (["1.200", "1.234,50"], '"1.200" was read as 1200,'),
+        (["1.200 €", "3.75 €"], '"1.200 €" was read as 1.2,'),
+        (["1,200", "3,75"], '"1,200" was read as 1.2,'),
+        (["1,200", "3.75"], '"1,200" was read as 1200,'),
+        (["0.205", "1234.567"], ""),
+    ],
+)
+def test_every_reading_of_an_ambiguous_separator_warns(step, cells, reading):
+    table = pd.DataFrame({"fw": cells, "other": "7"})
+    _, warnings = step.apply(*[table] * (1 + isinstance(step, JoinTables)))
+    assert [reading in text for text in warnings if "separator" in text] == [True] * bool(reading)
+
+
+def test_an_extreme_of_text_that_becomes_a_number_warns_beside_empty_strings():
+    step = GroupRows(summaries=[{"column": "fw", "function": "max"}])
+    assert names_fw(step, pd.DataFrame({"fw": ["10115", "", "80331"]}))

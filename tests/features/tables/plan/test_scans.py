@@ -285,3 +285,24 @@ def test_an_offset_that_polars_lacks_is_left_to_the_reader(tmp_path, zone):
     times = pa.array([0, 1], pa.timestamp("ms", zone))
     parquet.write_table(pa.table({"t": times}), tmp_path / "t.parquet")
     assert not is_scanned(tmp_path)
+
+
+@pytest.mark.parametrize("at", [3, HIDDEN_ROW])
+@pytest.mark.parametrize(
+    ("name", "usual", "odd", "warns"),
+    [
+        ("fw", "3.11", "3.10", True),
+        ("appRelease", "3.9", "3.10", True),
+        ("item", "3.9", "3.10", True),
+        ("fw", "3.9", "3.0", False),
+        ("item", "3.95", "3.10", False),
+        ("item", "3.05", "3.100", False),
+        ("price", "3.9", "3.10", False),
+    ],
+)
+def test_versions_that_lose_a_zero_warn_unlike_prices(tmp_path, at, name, usual, odd, warns):
+    rows = (f"{n},{odd if n == at else usual},Department store {n}\n" for n in range(7000))
+    (tmp_path / "t.csv").write_text(f"n,{name},shop\n{''.join(rows)}")
+    assert is_scanned(tmp_path)
+    warnings = read_table(str(tmp_path), Options()).warnings
+    assert [f'"{name}" may hold versions' in text for text in warnings] == [True] * warns

@@ -57,15 +57,16 @@ def numbers(table: Table, name: str, field: str) -> str:
         code += '.astype("object")'
     if kind == "text":
         code = f"plain_numbers({code})"
-        _warn_of_unclear_point(table, name, table.frame[name].astype("string"))
         warn_of_equal_numbers(table, {name: table.frame[name]})
     return converted(table, name, f"parse_numbers({code})", "number", advice, field)
 
 
 def warn_of_equal_numbers(table: Table, columns: Mapping[str, pd.Series[Any]]) -> None:
-    """Warn if strings in some columns differ only in trailing zeros, such as 1.1 and 1.10."""
+    """Warn if strings in some columns are ambiguous as numbers, or equal like 1.1 and 1.10."""
     import pandas as pd
 
+    for name, column in columns.items():
+        warn_of_unclear_separator(table, name, column)
     helpers = functions()
     distinct = (each.astype("string").dropna().drop_duplicates() for each in columns.values())
     cells = pd.concat(map(helpers["plain_numbers"], distinct)).str.strip()
@@ -123,13 +124,18 @@ def finer_unit(table: Table, name: str) -> str:
     return '.astype("timedelta64[us]")' * (dtype in ("timedelta64[s]", "timedelta64[ms]"))
 
 
-def _warn_of_unclear_point(table: Table, name: str, texts: pd.Series[str]) -> None:
-    """Warn if 1.200 could mean 1.2 or 1200; a filter may have removed the cells that decide it."""
-    marked = texts[texts.str.contains(r"\d[.,]\d", na=False)]
-    if len(marked) and marked.str.fullmatch(r"\s*[-+]?[1-9]\d{0,2}\.\d{3}\s*").all():
+def warn_of_unclear_separator(table: Table, name: str, column: pd.Series[Any]) -> None:
+    """Warn if a cell such as 1.200 could mean 1.2 or 1200, which the other rows decide."""
+    helpers, texts = functions(), column.astype("string").dropna().drop_duplicates()
+    is_unclear = texts.str.fullmatch(r"[^\d.,]*[1-9]\d{0,2}[.,]\d{3}(?:[^\d.,]\D*)?")
+    if not is_unclear.any():
+        return
+    values = helpers["parse_numbers"](helpers["plain_numbers"](texts))
+    if (is_read := (is_unclear & values.notna()).to_numpy(bool)).any():
+        text, value = min(zip(texts[is_read], values[is_read], strict=True))
         table.warn(
-            f'Column "{name}" is text, and the point in "{marked.iloc[0]}" was read as a decimal '
-            'point. If it separates thousands, set the column type to number in "read table".'
+            f'Column "{name}" is text, and "{text}" was read as {value:.15g}, but its separator '
+            'may mark decimals or thousands. Set the column type to number in "read table".'
         )
 
 
@@ -327,11 +333,13 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
             code = numbers(table, name, field)  # reports nonnumeric cells
             if template.startswith("comparable_text") and not functions()["has_codes"](column):
                 warn_of_merging(table, name, code)
-        elif template.startswith("comparable_text") and _has_suffixes(column):
-            table.warn(
-                f'Column "{name}" has numbers and codes with letters, which count as larger than '
-                'any number. To leave the codes out, convert it with "clean table".'
-            )
+        else:
+            warn_of_unclear_separator(table, name, column)
+            if template.startswith("comparable_text") and _has_suffixes(column):
+                table.warn(
+                    f'Column "{name}" has numbers and codes with letters, which count as larger '
+                    'than any number. To leave the codes out, convert it with "clean table".'
+                )
     elif kind != "text":
         time_values(table, name, kind, field)
     else:
@@ -378,10 +386,10 @@ def warn_of_merging(table: Table, name: str, code: str) -> None:
         table.warn(_merging_warning(name))
     elif table.frame[name].astype("string").str.fullmatch(r"\d+\.\d+0").any():
         table.warn(f'Column "{name}" is taken as numbers, so text such as 1.10 becomes 1.1.')
-    elif values.count() == table.frame[name].count():
+    elif values.count() == table.frame[name].astype("string").str.strip().ne("").sum():
         table.warn(
             f'Column "{name}" is text, so its minimum and maximum are numbers now, but text if it '
-            'has no values. For one type, convert it with "clean table".'
+            'has no values or one with a leading zero. For one type, convert it with "clean table".'
         )
 
 

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any, Self
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._backtest import CYCLES_S
+from vgd_kernel.features.tables.nodes._columns import warn_of_unclear_separator
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._series import LARGEST, MIN_VALUES, Series
@@ -93,6 +94,8 @@ class SeriesTable:
             and kind_of(self._values) == "text"
             and functions()["is_numeric_text"](self._values)
         ):
+            warn_of_unclear_separator(table := Table("table", self.frame), column, self._values)
+            self.warnings += table.warnings
             self._values = functions()["parse_numbers"](functions()["plain_numbers"](self._values))
         if not self.column or kind_of(self._values) not in ("number", "unknown"):
             raise FieldError(

@@ -23,6 +23,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
 from vgd_kernel.features.tables.nodes._formats.columns import (
+    MAY_BE_VERSIONS,
     SAME_NUMBER,
     SAME_TEXT,
     TRIM,
@@ -160,8 +161,8 @@ def _scan_file(
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
     reading = read_file(excerpt, options)
-    # these depend on all rows; see below
-    reading.warnings = [x for x in reading.warnings if SAME_NUMBER not in x and SAME_TEXT not in x]
+    pending = SAME_NUMBER, SAME_TEXT, MAY_BE_VERSIONS  # these depend on all rows; see below
+    reading.warnings = [x for x in reading.warnings if not any(text in x for text in pending)]
     reading.notes = [text for text in reading.notes if "was trimmed" not in text]
     layout = _layout(reading)
     *header, body = ends.split(b"\n", layout.header_lines)

@@ -14,7 +14,11 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column
-from vgd_kernel.features.tables.nodes._formats.columns import type_columns, zero_note
+from vgd_kernel.features.tables.nodes._formats.columns import (
+    is_version_name,
+    type_columns,
+    zero_note,
+)
 from vgd_kernel.features.tables.nodes._formats.delimited import NOT_A_NUMBER
 from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
@@ -154,7 +158,8 @@ class CellChecks:
 
     def warnings(self) -> list[str]:
         """Return the reader's warnings."""
-        columns = [Column(x, self.spellings(x)) for x in self._floats if x in self._mixed]
+        doubtful = self._mixed.union(filter(is_version_name, self.zeros))
+        columns = [Column(x, self.spellings(x)) for x in self._floats if x in doubtful]
         own, decimal = Reading(guesses={"format": "csv"}), self._decimal
         type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
         self.zeros = {x: note for x, note in self.zeros.items() if x not in self._mixed} | own.zeros

@@ -66,6 +66,11 @@ UNGUARD = (r"^'('*[=+\-@\t\r])", r"\1")
 
 SAME_NUMBER = "which became the same number"
 
+MAY_BE_VERSIONS = (
+    "may hold versions, but was read as numbers, so 3.10 is 3.1. Set the column type to text or "
+    "number"
+)
+
 SAME_TEXT = f"had cells that differed only in outer spaces. To keep them, turn on {KEEP_TYPES}"
 _COMMA = (
     'was read with a decimal comma, so that a cell such as "10,20" is 10.2. Set "Decimal '
@@ -79,6 +84,11 @@ _NAMED_COLUMNS = 5
 _LOGGED_COLUMNS = 50
 _EXCEL_DAY_0 = pd.Timestamp("1899-12-30")
 _DATE_NAME = re.compile(r"(?i)(^|[\W_])(date|day|fecha)$|datum$")
+_VERSION_NAME = re.compile(
+    r"(?:^|[\W_])(?:fw|firmware|software|release|revision|ver|build|os|api|sdk|python|kernel"
+    r"|clause|paragraph|wbs)\W*$|version"
+)
+_AMOUNT_NAME = re.compile(r"(?i)price|preis|prix|cost|amount|betrag|total|sum|fee|rate|net|[€$£]")
 _ADVICE = {
     "decimal": (
         "{} could contain a decimal separator or a thousands separator. Choose the decimal "
@@ -99,6 +109,7 @@ class TypedColumn:
         misfit_count: The number of invalid cells.
         expected: The type that those cells violate, if the column stays text to preserve them.
         remark: Why the column stays text although it resembles another type.
+        is_declared_text: Its source declares it as text, so the remark is no warning.
     """
 
     values: Any
@@ -107,6 +118,7 @@ class TypedColumn:
     misfit_count: int = 0
     expected: str = ""
     remark: str = ""
+    is_declared_text: bool = False
 
 
 def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, TypedColumn]:
@@ -151,7 +163,9 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
         if is_guessed and getattr(typed[column.name].values, "type", None) == pa.float64():
-            _note_zeros(column, typed[column.name].rule, reading, is_declared=is_declared)
+            _note_zeros(column, rule := typed[column.name].rule, reading, is_declared=is_declared)
+            if not rule.caveat and _may_be_versions(column, rule, reading.zeros.get(column.name)):
+                rule.caveat = MAY_BE_VERSIONS
         if (rule := typed[column.name].rule).kind == "text" and TRIM in rule.steps:
             changed.setdefault("trimmed", []).append(column.name)
         if is_guessed and rule.kind == "text" and column.objects and _has_several_types(column):
@@ -214,6 +228,28 @@ def _note_zeros(column: Column, rule: Rule, reading: Reading, *, is_declared: bo
             f"has text such as {quoted(longer[0])}, which lost its trailing zeros as a number. Set "
             "the column type to text or number"
         )
+
+
+def is_version_name(name: str) -> bool:
+    """Return whether a column name suggests versions or an outline: ``fw``, ``appRelease``."""
+    words = re.sub(r"([a-z])([A-Z])", r"\1 \2", name).lower().replace("conversion", "")
+    return bool(_VERSION_NAME.search(words))
+
+
+def _may_be_versions(column: Column, rule: Rule, note: str | None) -> bool:
+    """Return whether a column with this entry in `zero_notes` lost zeros that may be significant.
+
+    Its name suggests that, or it counts on from 3.9 to 3.10; prices have 3.90 and 3.05.
+    """
+    if note in (None, "pointed") or rule.decimal == "," or rule.unit:
+        return False
+    if is_version_name(column.name):
+        return True
+    if note != "any" or _AMOUNT_NAME.search(column.name):
+        return False
+    texts = pc.utf8_trim_whitespace(column.texts)
+    is_counted = matches(texts, r"^\d+\.(?:0|[1-9]\d?)$")
+    return count(is_counted) == count(matches(texts, r"\d"))
 
 
 def _has_several_types(column: Column) -> bool:
@@ -301,8 +337,8 @@ def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) 
     pair = f"{quoted(merged['text_min'][0])} and {quoted(merged['text_max'][0])}"
     advice = f"Set the column type to text or {typed.rule.kind}"
     if is_strict:
-        remark = f"{pair} would be the same {typed.rule.kind}. {advice}"
-        return replace(_as_text(column), remark=remark)
+        remark = f"{pair} would be the same {typed.rule.kind}"
+        return replace(_as_text(column), remark=remark, is_declared_text=True)
     typed.rule.caveat = typed.rule.caveat or f"has {pair}, {SAME_NUMBER}. {advice}"
     return typed
 
@@ -381,7 +417,8 @@ def _misfits_text(name: str, typed: TypedColumn, rows: Sequence[int]) -> str:
 def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
     reading.rules[name] = typed.rule
     if typed.remark:
-        reading.warnings.append(f"Column {quoted(name)} was read as text: {typed.remark}.")
+        remarks = reading.notes if typed.is_declared_text else reading.warnings
+        remarks.append(f"Column {quoted(name)} was read as text: {typed.remark}.")
     if typed.rule.caveat:
         reading.warnings.append(f"Column {quoted(name)} {typed.rule.caveat}.")
     if typed.rule.formats and "/" in (zone := getattr(typed.values.type, "tz", None) or ""):

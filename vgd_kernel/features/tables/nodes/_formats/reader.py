@@ -156,8 +156,10 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         if own[1:] and (remark := merge_remark(name, own, guessing, is_declared=True))
     }
     mixed = {name: files for name, files in kinds.items() if len(files) > 1}
+    declared = _declared_texts(parts)
     for name, files in (_mixed_units(parts, options) | mixed).items():
-        conflicts[name] = f"it is {_places(files)}"
+        reason = "its cells are text, and do not all convert to one type"
+        conflicts[name] = reason if name in declared else f"it is {_places(files)}"
     for at, (source, part) in enumerate(parts):
         names = [name for name in part.frame.columns if _folded(name) in conflicts]
         if not all(is_strings(part.frame[name]) for name in names):
@@ -165,7 +167,8 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
             parts[at] = source, _read(source, replace(options_of.get(at, options), types=types))
     for name, reason in conflicts.items():
         label = quoted(labels.get(name, name))
-        parts[0][1].warnings.append(f"Column {label} was read as text: {reason}.")
+        remarks = parts[0][1].notes if name in declared else parts[0][1].warnings
+        remarks.append(f"Column {label} was read as text: {reason}.")
 
     def reread(name: str) -> Iterator[Any]:
         for source in (source for source, part in parts if name in part.styles):
@@ -174,6 +177,18 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
 
     warn_of_merged_numbers(parts, reread, guessing)
     return parts
+
+
+def _declared_texts(parts: list[Part]) -> set[str]:
+    """Return the `_folded` columns whose values are text in every file, converted or not."""
+    converted = {_folded(name) for _, part in parts for name in part.spellings}
+    return converted - {
+        _folded(name)
+        for _, part in parts
+        for name, column in part.frame.items()
+        if column.count() and name not in part.spellings
+        if not is_strings(column) or getattr(part.rules.get(str(name)), "has_own_values", False)
+    }
 
 
 def warn_of_merged_numbers(
