@@ -18,6 +18,8 @@ from vgd_kernel.features.sql.statements import Statement
 
 _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
 _OPERATORS = ("*", "+", "-")
+_TO_DATE = re.compile(r"(?i)::\s*date\b|\bas\s+date\s*\)|\bdate(_trunc)?\s*\(|\bcurrent_date\b")
+_PARAMETER_TO_DATE = re.compile(r"(?i)\0\s*(::\s*date\b|as\s+date\s*\))|\bdate\s*\(\s*\0\s*\)")
 
 
 def _interval(value: timedelta) -> str:
@@ -104,6 +106,19 @@ def parameters_of(
             cast = "::integer "
         is_json = is_list and (takes_text or oid in (_JSON, _JSONB))
         yield number, cast, as_json(value) if is_json else value
+
+
+def day_casts(statement: Statement, values: Sequence[Any]) -> tuple[list[int], bool]:
+    """Return the positions of zoned times that are cast to dates, and if other days are calculated.
+
+    PostgreSQL takes all of these days in the session's zone.
+    """
+    if not any(isinstance(value, datetime) and value.tzinfo for value in values):
+        return [], False
+    text = "\0".join(piece.replace("\0", "") for piece in statement.pieces)
+    casts = (text.count("\0", 0, match.end()) - 1 for match in _PARAMETER_TO_DATE.finditer(text))
+    zoned = [at for at in casts if isinstance(values[at], datetime) and values[at].tzinfo]
+    return zoned, bool(_TO_DATE.search(_PARAMETER_TO_DATE.sub("", text)))
 
 
 def takes_json(cursor: Any, statement: Statement, at: int) -> bool:

@@ -24,6 +24,7 @@ from sqlalchemy import exc
 from vgd_kernel.features.sql import mysql_tables
 from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
+    SETS_ZONE,
     WIDEN,
     Incoming,
     as_json,
@@ -34,6 +35,7 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import (
     adapt_durations,
+    day_casts,
     describe,
     parameters_of,
     takes_json,
@@ -87,6 +89,10 @@ _IS_ROUNDED = 'Column "{}" may be rounded: here, / and avg() add 4 digits. CAST 
 _RECREATED = (
     "The connection was replaced, and the setup has created its temporary tables again. They lack "
     "the rows that earlier messages added."
+)
+_SESSION_DAYS = (
+    "A time with a zone is cast to a date in the session's zone, like the statement's other dates, "
+    "so it may fall on another day. Choose the zone with SET TIME ZONE in the setup."
 )
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
@@ -335,9 +341,13 @@ class ServerDriver:
             changed = 0 if statement.may_only_read and columns is not None else cursor.rowcount
             fetched = Fetched(changed=max(changed, 0))
             if columns is not None:
-                fetched.rows = cursor.fetchmany(most)
                 names = [column.name for column in columns]
                 fetched.columns = self._names(names, statement, fetched.warnings, raw)
+                try:
+                    fetched.rows = cursor.fetchmany(most)
+                except cursor.connection.DataError:
+                    _name_unreadable_column(cursor, fetched.columns)
+                    raise
                 zone = str(cursor.connection.info.timezone)
                 fetched.declared = [declared_type(raw, at, zone) for at in range(len(names))]
             return fetched
@@ -377,8 +387,19 @@ class ServerDriver:
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
+        if self._database.dialect == "postgresql":
+            self._bind_own_days(statement, values, bound)
         text = _escaped(statement).with_marks(f":p{number} {cast}" for number, cast, _ in bound)
         return text, {f"p{number}": value for number, _, value in bound}
+
+    def _bind_own_days(self, statement: Statement, values: Sequence[Any], bound: list[Any]) -> None:
+        """Make ``:t::date`` the time's own day, unless it may be compared with a session's day."""
+        positions, has_other_days = day_casts(statement, values)
+        for at in positions if positions and not SETS_ZONE.search(self._database.setup) else ():
+            if has_other_days and bound[at][2] is values[at]:
+                self._notices.add(_SESSION_DAYS)
+            else:  # with a new number, because other placeholders may share the time
+                bound[at] = bound[at][0] + len(values), "", values[at].date()
 
     def _describe(self, *arguments: Any, shares_all: bool) -> list[tuple[int, int]]:
         with self._cursor():
@@ -600,6 +621,23 @@ class ServerDriver:
         if hasattr(self, "_engine"):
             self._release()
             self._engine.dispose()
+
+
+def _name_unreadable_column(cursor: Any, names: Sequence[str]) -> None:
+    """Raise `SqlError` for the first column with a value that Python lacks, such as infinity."""
+    from psycopg import DataError, adapt, pq
+
+    result, transformer = cursor.pgresult, adapt.Transformer(cursor)
+    for at, name in enumerate(names):
+        load = transformer.get_loader(result.ftype(at), pq.Format(result.fformat(at))).load
+        cells = (result.get_value(row, at) for row in range(result.ntuples))
+        try:
+            for cell in filter(None, cells):
+                load(cell)
+        except DataError as error:
+            raise SqlError(
+                f'Column "{name}" has a value that Python cannot hold: {error}. CAST it AS TEXT.'
+            ) from None
 
 
 def _spellings(names: Iterable[str]) -> list[str]:

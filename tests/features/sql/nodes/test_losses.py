@@ -332,3 +332,36 @@ def test_empty_columns_with_a_declared_type_get_no_warning(stack):
     live = Desk(stack, engine="duckdb").start("", table="t")
     call(live, payload=table.assign(e=None))
     assert [line.text[:19] for line in live.logs()] == ['Column "e" is empty']
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("first", [[None], [7]])
+def test_a_table_of_unsigned_integers_has_room_for_later_ones(stack, url, first):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    for cells in (first, [2**64 - 1]):
+        table = pa.table({"id": pa.array(cells, "u8")})
+        assert "error" not in desk.ask("", table, table=f"{desk.table}_ids")
+    assert desk.rows("SELECT id FROM @_ids ORDER BY id NULLS FIRST") == [
+        {"id": cell} for cell in (*first, 2**64 - 1)
+    ]
+
+
+@pytest.mark.integration
+def test_postgresql_casts_a_zoned_parameter_to_its_own_day(stack, url):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    values = {"t": pd.Timestamp("2026-10-28 00:30+14:00").to_pydatetime()}
+    sql = "SELECT :t::date a, CAST(:t AS date) b, date(:t) c, :t = '2026-10-27 10:30Z' d"
+    assert desk.rows(sql, values) == [dict.fromkeys("abc", "2026-10-28") | {"d": True}]
+    setup = "SET TIME ZONE 'UTC'"
+    assert desk.rows("SELECT :t::date a", values, setup=setup) == [{"a": "2026-10-27"}]
+    live = desk.start("SELECT :t::date = (timestamptz '2026-10-27 10:30Z')::date AS same")
+    assert call(live, payload=values)["payload"] == [{"same": True}]
+    assert any("session's zone" in line.text for line in live.logs())
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("cell", ["'infinity'::date", "ARRAY['-infinity'::timestamptz]"])
+def test_an_infinite_postgresql_date_is_named(stack, url, cell):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    error = desk.ask(f"SELECT current_date AS since, {cell} AS until")["error"]
+    assert 'Column "until" has a value' in error["message"]
