@@ -68,6 +68,7 @@ _HAS_TABLE = """SELECT table_name FROM information_schema.tables WHERE lower(tab
     AND table_schema IN ('main', current_schema())"""
 _CONVERTED = 'Column "{}" is stored as {}, not {}, which may drop fields or change values.'
 _ARROW_MARKERS = {"TIME WITH TIME ZONE": "TIME OFFSET", "UUID": "UUID TEXT"}
+_NESTED_UUID = re.compile(r"\bUUID[\[,)]")
 _numbers = count()
 Rows = Sequence[Sequence[Any]]
 
@@ -184,6 +185,7 @@ class DuckDriver:
             if self._database.output != "rows":
                 relation = self._connection.sql(text, params=values)
                 declared, table = list(map(str, relation.types)), relation.to_arrow_table()
+                declared = ["UUID" if _NESTED_UUID.search(type) else type for type in declared]
                 declared = [_ARROW_MARKERS.get(type, type) for type in declared]
                 return Fetched(table.column_names, table, declared=declared)
         cursor = self._connection.execute(text, values)
