@@ -171,7 +171,7 @@ def bind(script: Script, arguments: Any, database: Database) -> Bound:
             payload = [payload]
         if not is_table(payload):
             raise MessageError("msg.payload must be one table, a list of objects or one row.")
-        return Bound([], [_incoming(database.table, payload, dialect, is_stored=True)])
+        return Bound([], [_incoming(database.table, payload, dialect)])
     is_object = isinstance(payload, Mapping)
     tables = [
         _incoming(
@@ -197,13 +197,11 @@ def with_stable_types(database: Database, messages: list[Bound]) -> Database:
     return replace(database, exact_decimals=True) if has_decimals else database
 
 
-def _incoming(
-    name: str, value: Any, dialect: str, is_optional: bool = False, *, is_stored: bool = False
-) -> Incoming:
+def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) -> Incoming:
     import pyarrow
 
     try:
-        arrays = _arrays(value, dialect, is_stored=is_stored)
+        arrays = _arrays(value, dialect)
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         losses = [*_lost_nanoseconds(arrays, dialect)]
@@ -257,7 +255,7 @@ def _count_keys(cells: list[Any]) -> int:
     return as_json(cells).count('": ')
 
 
-def _arrays(table: Any, dialect: str, *, is_stored: bool) -> dict[str, Any]:
+def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     import pyarrow
 
     from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, offsets_as_text
@@ -301,9 +299,8 @@ def _arrays(table: Any, dialect: str, *, is_stored: bool) -> dict[str, Any]:
         if re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):
             zone = getattr(array.type, "tz", None)  # DuckDB would scale the filler of a NULL too
             array = array.cast(pyarrow.timestamp("us", zone) if zone else pyarrow.duration("us"))
-        is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"  # BIGINT has a sign
-        needs_room = is_stored and dialect != "sqlite"  # for the rows of later messages
-        if is_unsigned and (needs_room or any(x and x >= 2**63 for x in array.to_pylist())):
+        is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"
+        if is_unsigned and any(x and x >= 2**63 for x in array.to_pylist()):  # BIGINT has a sign
             array = array.cast(pyarrow.decimal128(20, 0))
         arrays[str(name)] = array
     return arrays

@@ -18,7 +18,6 @@ from vgd_kernel.features.sql.statements import Statement
 
 _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
 _OPERATORS = ("*", "+", "-")
-_TO_DATE = re.compile(r"(?i)::\s*date\b|\bas\s+date\s*\)|\bdate(_trunc)?\s*\(|\bcurrent_date\b")
 _PARAMETER_TO_DATE = re.compile(r"(?i)\0\s*(::\s*date\b|as\s+date\s*\))|\bdate\s*\(\s*\0\s*\)")
 
 
@@ -108,17 +107,14 @@ def parameters_of(
         yield number, cast, as_json(value) if is_json else value
 
 
-def day_casts(statement: Statement, values: Sequence[Any]) -> tuple[list[int], bool]:
-    """Return the positions of zoned times that are cast to dates, and if other days are calculated.
-
-    PostgreSQL takes all of these days in the session's zone.
-    """
-    if not any(isinstance(value, datetime) and value.tzinfo for value in values):
-        return [], False
+def casts_zoned_time_to_day(statement: Statement, values: Sequence[Any]) -> bool:
+    """Return whether a time with a zone is cast to a date, which uses the session's zone."""
+    zoned = {at for at, value in enumerate(values) if isinstance(value, datetime) and value.tzinfo}
+    if not zoned:
+        return False
     text = "\0".join(piece.replace("\0", "") for piece in statement.pieces)
     casts = (text.count("\0", 0, match.end()) - 1 for match in _PARAMETER_TO_DATE.finditer(text))
-    zoned = [at for at in casts if isinstance(values[at], datetime) and values[at].tzinfo]
-    return zoned, bool(_TO_DATE.search(_PARAMETER_TO_DATE.sub("", text)))
+    return not zoned.isdisjoint(casts)
 
 
 def takes_json(cursor: Any, statement: Statement, at: int) -> bool:

@@ -35,7 +35,7 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import (
     adapt_durations,
-    day_casts,
+    casts_zoned_time_to_day,
     describe,
     parameters_of,
     takes_json,
@@ -91,8 +91,8 @@ _RECREATED = (
     "the rows that earlier messages added."
 )
 _SESSION_DAYS = (
-    "A time with a zone is cast to a date in the session's zone, like the statement's other dates, "
-    "so it may fall on another day. Choose the zone with SET TIME ZONE in the setup."
+    "A time with a zone is cast to a date in the session's zone, so it may fall on another day. "
+    "Choose the zone with SET TIME ZONE in the setup."
 )
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
@@ -387,19 +387,13 @@ class ServerDriver:
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
-        if self._database.dialect == "postgresql":
-            self._bind_own_days(statement, values, bound)
+        is_at_risk = self._database.dialect == "postgresql" and casts_zoned_time_to_day(
+            statement, values
+        )
+        if is_at_risk and not SETS_ZONE.search(self._database.setup):
+            self._notices.add(_SESSION_DAYS)
         text = _escaped(statement).with_marks(f":p{number} {cast}" for number, cast, _ in bound)
         return text, {f"p{number}": value for number, _, value in bound}
-
-    def _bind_own_days(self, statement: Statement, values: Sequence[Any], bound: list[Any]) -> None:
-        """Make ``:t::date`` the time's own day, unless it may be compared with a session's day."""
-        positions, has_other_days = day_casts(statement, values)
-        for at in positions if positions and not SETS_ZONE.search(self._database.setup) else ():
-            if has_other_days and bound[at][2] is values[at]:
-                self._notices.add(_SESSION_DAYS)
-            else:  # with a new number, because other placeholders may share the time
-                bound[at] = bound[at][0] + len(values), "", values[at].date()
 
     def _describe(self, *arguments: Any, shares_all: bool) -> list[tuple[int, int]]:
         with self._cursor():

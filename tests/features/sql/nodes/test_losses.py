@@ -335,28 +335,14 @@ def test_empty_columns_with_a_declared_type_get_no_warning(stack):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize("first", [[None], [7]])
-def test_a_table_of_unsigned_integers_has_room_for_later_ones(stack, url, first):
+@pytest.mark.parametrize("cast", [":t::date", "CAST(:t AS date)", "date(:t)"])
+@pytest.mark.parametrize("setup", ["", "SET TIME ZONE 'UTC'"])
+def test_postgresql_warns_that_it_takes_a_parameters_day_in_its_own_zone(stack, url, cast, setup):
     desk = Desk(stack, engine="server", credentials={"url": url})
-    for cells in (first, [2**64 - 1]):
-        table = pa.table({"id": pa.array(cells, "u8")})
-        assert "error" not in desk.ask("", table, table=f"{desk.table}_ids")
-    assert desk.rows("SELECT id FROM @_ids ORDER BY id NULLS FIRST") == [
-        {"id": cell} for cell in (*first, 2**64 - 1)
-    ]
-
-
-@pytest.mark.integration
-def test_postgresql_casts_a_zoned_parameter_to_its_own_day(stack, url):
-    desk = Desk(stack, engine="server", credentials={"url": url})
+    live = desk.start(f"SELECT {cast} = (timestamptz '2026-10-27 10:30Z')::date a", setup=setup)
     values = {"t": pd.Timestamp("2026-10-28 00:30+14:00").to_pydatetime()}
-    sql = "SELECT :t::date a, CAST(:t AS date) b, date(:t) c, :t = '2026-10-27 10:30Z' d"
-    assert desk.rows(sql, values) == [dict.fromkeys("abc", "2026-10-28") | {"d": True}]
-    setup = "SET TIME ZONE 'UTC'"
-    assert desk.rows("SELECT :t::date a", values, setup=setup) == [{"a": "2026-10-27"}]
-    live = desk.start("SELECT :t::date = (timestamptz '2026-10-27 10:30Z')::date AS same")
-    assert call(live, payload=values)["payload"] == [{"same": True}]
-    assert any("session's zone" in line.text for line in live.logs())
+    assert call(live, payload=values)["payload"] == [{"a": True}]
+    assert any("session's zone" in line.text for line in live.logs()) == (not setup)
 
 
 @pytest.mark.integration

@@ -14,7 +14,7 @@ from typed_tables import STORED_COLUMNS, typed_array
 from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, for_excel, write_rows
+from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, write_rows
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
@@ -111,11 +111,3 @@ def test_decimals_with_more_places_are_not_rounded_to_the_usual_type():
     table = from_arrow(pa.table({"f": [1.5e-20], "p": [Decimal("0.5")]}))
     frame, _ = AddColumn(column="r", mode="expression", expression="f * p").apply(table)
     assert to_arrow(frame)["r"].to_pylist() == [Decimal("7.5e-21")]
-
-
-@pytest.mark.parametrize("dtype", [object, "category", pd.ArrowDtype(pa.binary())])
-def test_bytes_are_written_in_hexadecimal(dtype):
-    frame = pd.DataFrame({"n": [1, 2, 3], "b": pd.Series([b"\x01\xff", b"=1", None], dtype=dtype)})
-    lines = for_csv(frame).to_csv(index=False).splitlines()
-    assert lines[1:] == [r"1,\x01ff", r"2,\x3d31", "3,"]
-    assert for_excel(frame["b"]) == [r"\x01ff", r"\x3d31", None]

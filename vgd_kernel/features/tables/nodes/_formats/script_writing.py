@@ -59,11 +59,6 @@ def duration_text(duration: datetime.timedelta) -> str:
     return "-" * (duration.days < 0) + clock + fraction.rstrip("0").rstrip(".")
 
 
-def bytes_as_text(cell: Any) -> Any:
-    r"""Return bytes as PostgreSQL writes them, such as \x01ff, and other cells as they are."""
-    return rf"\x{cell.hex()}" if isinstance(cell, bytes) else cell
-
-
 def cells_of(column: pd.Series) -> list[Any]:
     """Return Python's values, with None for an empty cell."""
     if str(column.dtype).lower() == "float32":  # else 0.1 becomes 0.10000000149011612
@@ -78,9 +73,6 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         if column.dtype.kind in ("iuf" if decimal == "." else "iu"):
             continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
-        if kind in ("bytes", "mixed", "mixed-integer"):
-            cells = [bytes_as_text(cell) for cell in column]
-            frame[name] = column = pd.Series(cells, column.index, dtype=object)
         if kind in ("decimal", "mixed", "mixed-integer"):
             frame[name] = column = spell_cells(column)
         if kind.startswith("timedelta"):
@@ -88,7 +80,11 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
         elif kind in ("decimal", "floating", "integer", "mixed-integer-float"):
             if decimal != "." and column.dtype not in ("float64", "int64"):
                 frame[name] = column.astype("string").str.replace(".", decimal)
-        elif column.dtype.kind in "OU" and column.astype("string").str.match(FORMULA).any():
+        elif (
+            kind != "bytes"
+            and column.dtype.kind in "OU"
+            and column.astype("string").str.match(FORMULA).any()
+        ):
             frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
     return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
 
@@ -274,7 +270,7 @@ def for_excel(column: pd.Series) -> list[Any]:
             is_date = isinstance(cell, datetime.date) and not getattr(cell, "tzinfo", None)
             is_exact = cell is None or (is_date and cell.year >= 1900)
         if not is_exact:
-            cells[at] = str(spell_cell(bytes_as_text(cell)))
+            cells[at] = str(spell_cell(cell))
             if len(cells[at]) > EXCEL_CHARACTERS:
                 raise ValueError(
                     f'row {at + 1}, column "{column.name}" has {len(cells[at]):,} '
