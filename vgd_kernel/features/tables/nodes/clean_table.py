@@ -63,6 +63,7 @@ _FILLS = {
 """The pandas methods of the actions that fill cells from other rows."""
 
 BECAME_FLOATS = "became floats because it has empty cells"
+LOST_DECIMALS = "became floats. To keep its decimals, fill it with a value."
 
 _DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
 
@@ -343,7 +344,7 @@ def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> s
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
     elif is_decimal(table, name):
-        table.warn(f'Column "{name}" became floats. To keep its decimals, fill it with a value.')
+        table.warn(f'Column "{name}" {LOST_DECIMALS}')
     exact = table.column(name) if is_arrow_decimal(table, name) else code
     return f'as_type({exact}, "float64")'
 
