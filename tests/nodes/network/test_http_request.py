@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import re
 from collections.abc import Callable
 from contextlib import AbstractAsyncContextManager
 from pathlib import Path
@@ -77,6 +78,24 @@ async def test_a_payload_is_sent_as_its_content_type_says(
     async with open_flow(*entries, http_port=at) as flow:
         flow.run.send("ask", {"payload": payload, "headers": {"content-type": kind}})
         assert (await flow.received())[0]["payload"] == [body]
+
+
+@pytest.mark.asyncio
+async def test_an_invalid_header_is_sent_with_one_warning(open_flow: OpenFlow) -> None:
+    at = free_port()
+    code = "const {url, headers: h} = msg.req; msg.payload = [url, h.a, h.b]; return msg;"
+    entries = [
+        *served(code),
+        ask(f"http://127.0.0.1:{at}/{{{{topic}}}}?q={{{{topic}}}}", ret="obj"),
+    ]
+    async with open_flow(*entries, http_port=at) as flow:
+        for _ in range(2):
+            headers = {"a": "5 € left", "b": "\ud83d", "c": "é"}
+            flow.run.send("ask", {"topic": "\ud83d", "headers": headers})
+        url, *values = (await flow.received(2))[0]["payload"]
+    assert url == "/%EF%BF%BD?q=%EF%BF%BD"
+    assert [value.encode("latin-1").decode() for value in values] == ["5 € left", "\ufffd"]
+    assert re.findall(r'The header "(\w+)"', "".join(flow.logs("warn"))) == ["a", "b"]
 
 
 @pytest.mark.asyncio

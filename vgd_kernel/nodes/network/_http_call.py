@@ -31,7 +31,7 @@ def clean_url(url: str, *, secure: bool) -> str:
     """Return a URL with its scheme, and lone percent signs of its query escaped."""
     if not url.startswith(("http://", "https://")):
         url = f"{'https' if secure else 'http'}://{url}"
-    before, mark, query = url.partition("?")
+    before, mark, query = to_utf8(url).decode().partition("?")
     return before + mark + _PERCENT.sub("%25", query)
 
 

@@ -42,6 +42,7 @@ from vgd_kernel.model.security.credentials import Credentials, NodeWithCredentia
 from vgd_kernel.model.security.guard import Reach, hosts_named
 from vgd_kernel.model.telemetry.tracing import TraceContext
 from vgd_kernel.model.values.typed_inputs import parse_json
+from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._digest import digest_header
 from vgd_kernel.nodes.network._headers import MARK, Header, drop_unchanged, mark_of, update
 from vgd_kernel.nodes.network._http_call import (
@@ -58,6 +59,7 @@ from vgd_kernel.nodes.network._http_call import (
     without_user,
 )
 
+_NOT_IN_HEADER = re.compile(r"[^\t\x20-\x7e\x80-\xff]")
 _OVERRIDE = (
     "Warning: msg properties can no longer override set node properties. "
     "See bit.ly/nr-override-msg-props"
@@ -218,6 +220,7 @@ class Requester:
         template = "{{" in config.url
         self._render = compile_template(config.url, lambda name: "") if template else None
         self._open = 0
+        self._invalid_headers: set[str] = set()
         self._circuits = Circuits(ctx)
 
     async def handle(self, msg: Message) -> None:
@@ -285,9 +288,9 @@ class Requester:
         return HttpCall(
             method.upper(),
             url,
-            {name: to_text(value) for name, value in headers.items()},
+            {name: self._header_text(name, value) for name, value in headers.items()},
             body,
-            cookies,
+            {name: self._header_text("Cookie", value) for name, value in cookies.items()},
             self._timeout(msg),
             follow is UNDEFINED or truthy(follow),
             self._proxy_of(url),
@@ -312,6 +315,18 @@ class Requester:
                 update(headers, name, value)
         return headers
 
+    def _header_text(self, name: str, value: Any) -> str:
+        """Return the text to send, and warn once of a header that Node.js does not allow."""
+        text = to_text(value)
+        if _NOT_IN_HEADER.search(text) and name not in self._invalid_headers:
+            self._invalid_headers.add(name)
+            self._ctx.log(
+                f'The header "{name}" has a character that Node-RED rejects. '
+                "Encode the value, for example with encodeURIComponent.",
+                level="warn",
+            )
+        return to_utf8(text).decode()
+
     def _authorise(self, url: str, headers: dict[str, Any]) -> None:
         """Set the Authorization header for basic and bearer authentication."""
         kind = self._config.authType or "basic"
@@ -319,7 +334,7 @@ class Requester:
         if kind == "bearer" and self._credentials:
             headers["Authorization"] = f"Bearer {password}"
         elif kind == "basic" and (user or password):
-            token = b64encode(f"{user}:{password}".encode()).decode()
+            token = b64encode(to_utf8(f"{user}:{password}")).decode()
             headers["Authorization"] = f"Basic {token}"
 
     def _user(self, url: str) -> tuple[str, str]:
