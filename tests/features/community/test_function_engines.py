@@ -23,6 +23,7 @@ from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
+from vgd_kernel.services.contexts.sqlite_store import SqliteStore
 from vgd_kernel.services.inspection.run_requests import context_questions
 
 pytestmark = pytest.mark.integration
@@ -228,6 +229,55 @@ async def test_an_object_under_several_keys_is_one_object_after_a_restart(make_p
 
 
 @pytest.mark.asyncio
+async def test_a_link_between_keys_is_restored_or_named_in_the_log(make_palette, tmp_path):
+    restored = ["[]", "new Map()", "new Set()", "new Error('x')", "/a/", "new Int16Array(2)"]
+    named = ["new Date(0)", "new Date(NaN)", "Buffer.from('ab')"]
+    code = f"""const all = [{", ".join(named + restored)}];
+      if (!flow.get('a0')) {{
+        all.forEach((each, n) => (flow.set('a' + n, each), flow.set('b' + n, {{each}})));
+        const memory = new Uint16Array(4);
+        flow.set('whole', memory);
+        flow.set('x', memory.subarray(1, 2));
+        flow.set('y', Buffer.from(memory.buffer, 6));
+        flow.set('pooled', Buffer.from('cd'));
+        flow.set('now', new Date());
+      }}
+      return {{payload: all.map((_, n) => flow.get('a' + n) === flow.get('b' + n).each)}};"""
+    move = "flow.set('before', flow.get('now')); flow.set('now', new Date())"
+    entries = [FUNCTION | {"func": code}, FUNCTION | {"id": "move", "func": move}]
+    palette = make_palette()
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+        flow.run.contexts.read("t")
+        await flow.ask("move")
+    pairs = re.findall(r"'(\w+)' and '(\w+)' share a date", "".join(flow.log))
+    assert pairs == [("a0", "b0"), ("a1", "b1"), ("a2", "b2"), ("whole", "x"), ("whole", "y")]
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert (await flow.ask("f"))[0]["payload"][len(named) :] == [True] * len(restored)
+
+
+LINKS = """const [date, plain] = [new Date(), {}];
+flow.set('a', date); flow.set('b', [date]); flow.set('c', plain); flow.set('d', [plain]);"""
+
+
+@pytest.mark.asyncio
+async def test_sqlite_advises_a_state_file_only_for_links_that_it_restores(make_palette, tmp_path):
+    stores = {"s": SqliteStore("s", tmp_path / "db", flush_interval_s=60)}
+    async with make_palette().run([FUNCTION | {"func": LINKS}], context_stores=stores) as flow:
+        await flow.ask("f")
+    dates, objects = flow.log
+    assert "'a' and 'b' share a date" in dates
+    assert "values c, d share an object" in objects
+
+
+@pytest.mark.asyncio
+async def test_the_python_engine_names_the_keys_that_may_lose_links(make_palette, tmp_path):
+    palette, persister = make_palette(node="no-such-node"), FilePersister(tmp_path / "state")
+    async with palette.run([FUNCTION | {"func": LINKS}], persister=persister) as flow:
+        assert "only the data of these keys: a, b, c, d" in "".join(flow.log)
+
+
+@pytest.mark.asyncio
 async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette, tmp_path):
     inexact = {
         "getter": "{in: [{get a() { return 1 }}]}",
@@ -239,8 +289,16 @@ async def test_the_log_names_each_value_that_is_more_than_its_data(make_palette,
         "twice": "[bytes, bytes]",
         "dates": "Array(2).fill(new Date())",
         "views": "[bytes, bytes.subarray(1)]",
+        "apart": "[bytes.subarray(0, 1), bytes.subarray(2), bytes.subarray(0, 1)]",
+        "length": "Object.defineProperty({}, 'length', {value: 1})",
     }
+    kinds = ["Buffer.alloc(1)", "Buffer.alloc(9000)", "new Int16Array(9000)", "new Date()", "/a/"]
+    changes = ["o.a = 1", "o[Symbol()] = 1", "Object.defineProperty(o, 'a', {})"]
+    changes += ["Object.preventExtensions(o)"]
+    for n, (kind, change) in enumerate(itertools.product(kinds, changes)):
+        inexact[f"changed{n}"] = f"(o => ({change}, o))({kind})"
     exact = "[new Date(), /a/g, new Error('x'), new Map(), new Set([{}]), bytes, Buffer.from('b')]"
+    exact += f".concat([{', '.join(kinds)}], Array(2).fill(new Int8Array(1)))"
     sets = "".join(f"flow.set('{key}', {code});" for key, code in inexact.items())
     code = f"const bytes = Buffer.from('abc'); {sets} flow.set('exact', {exact})"
     persister = FilePersister(tmp_path / "state")

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Container, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
 
@@ -128,13 +128,16 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     for id in [id for id, each in inexact.items() if each.cause.startswith("uses the syntax")]:
         if (config := plan.nodes[id].config) is None or any(config.examine(services.__getitem__)):
             del inexact[id]  # no engine can run it
-    warnings = [
-        _warning(node, *loss)
-        for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
-        for loss in restart_losses(node.entry)
-    ]
+
+    def losses(emulated: Container[str]) -> list[Problem]:
+        return [
+            _warning(node, *loss)
+            for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
+            for loss in restart_losses(node.entry, is_emulated=id in emulated)
+        ]
+
     if not (inexact or demand or plan.has_guests or guarantees.in_node_red):
-        return Islands(warnings=tuple(warnings))
+        return Islands(warnings=tuple(losses(())))
     obstacle = runtime.obstacle() if runtime and inexact else ""
     if guarantees.is_confined or guarantees.has_virtual_time:
         obstacle = "Node-RED's runtime cannot run it in a sandbox, or on the clock of a test."
@@ -148,6 +151,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     if earlier := guarantees.in_node_red - islands.hosted:
         why = "It stays there until the next Full deploy, so that its nodes keep their state."
         islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
+    warnings = losses(inexact.keys() - islands.hosted)
     advice = obstacle or "Node-RED's runtime cannot run graph steps, or use the replicated store."
     for id, (cause, effect) in inexact.items():
         is_function = plan.nodes[id].builtin_type == "function"

@@ -103,6 +103,7 @@ class Loans:
             "context.take": self._take,
             "context.save": self.save,
             "context.inexact": self._warn_inexact,
+            "context.overlap": self._warn_overlap,
             "context.share": self._share,
             "context.sharing": lambda: self._contexts.states.get(RUN, {}).get("sharing", []),
         }
@@ -112,8 +113,16 @@ class Loans:
             self._contexts.warn(
                 f"A restart restores only the data of {key!r} in the context of "
                 f"{self._contexts.describe(scope)}. Getters, hidden properties, freezing, "
-                "prototypes and links between dates or buffers are lost. Set it in On Start if "
-                "that matters."
+                "prototypes, links between dates or buffers, and properties added to them are "
+                "lost. Set it in On Start if that matters."
+            )
+
+    def _warn_overlap(self, *keys: tuple[str, ScopeId, str]) -> None:
+        if any(self._contexts.stores[name].on_set is not None for name, _, _ in keys):
+            names = " and ".join(sorted(repr(key) for _, _, key in keys))
+            self._contexts.warn(
+                f"The context values {names} share a date or the memory of a buffer. After a "
+                "restart each has its own copy. Link them again in On Start if that matters."
             )
 
     def _share(self, *records: Any) -> None:

@@ -313,8 +313,12 @@ def sets_nested_property(entry: Entry) -> bool:
     return any(field in fields and re.search(r"[.\[$]", text) for field, text in texts)
 
 
-def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
-    """Yield what a restart cannot restore of a function's context values, and what to do."""
+def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple[str, str]]:
+    """Yield what a restart cannot restore of a function's context values, and what to do.
+
+    A function *is emulated* if it runs on the Python engine despite a difference. That engine does
+    not examine the values that it saves.
+    """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
     if names := sorted(set(map("".join, _SETS_PROPERTY.findall(source)))):
@@ -324,6 +328,9 @@ def restart_losses(entry: Entry) -> Iterator[tuple[str, str]]:
     if names and re.search(r"\b(?:setTimeout|await)\b", source):
         text = f"A restart ends the timers that may change these keys: {', '.join(names)}"
         yield text, "If one is a lock, reset it in On Start."
+    if names and is_emulated:
+        text = f"A restart restores only the data of these keys: {', '.join(names)}"
+        yield text, "Set links between them, and properties of dates or buffers, in On Start."
 
 
 class _Groups:

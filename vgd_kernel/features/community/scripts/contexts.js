@@ -6,14 +6,15 @@
 'use strict';
 const { hash } = require('node:crypto');
 const fs = require('node:fs');
-const { types } = require('node:util');
+const { inspect, types } = require('node:util');
 const border = require('../../../services/nodejs/scripts/border');
 const codec = require('../../../services/nodejs/scripts/codec');
 const nextTurn = require('./turns');
 
 /** See ../flat_flow.py. Python's scope IDs omit this part. */
 const NO_TAB = /:?vgd-no-tab$/;
-const BUILT_IN = ['length', 'name', 'message', 'stack', 'cause'];
+const ERROR_KEYS = ['name', 'message', 'stack', 'cause'];
+const NO_ITEMS = { customInspect: false, depth: 0, maxArrayLength: 0, showHidden: true };
 const SAVE_MS = 2000;
 /** The interval of Node-RED's own file store. */
 const LATEST_SAVE_MS = 30000;
@@ -41,6 +42,8 @@ const restored = new WeakSet();
 /** The key in which each object was last seen, and the keys that may have objects in common. */
 let holders = new WeakMap();
 let sharing = new Set();
+/** The keys that had each date, or a view of each ArrayBuffer, when they were saved. */
+const users = new WeakMap();
 let journal;
 let journalBytes = 0;
 let budgetMs = BUDGET_MS;
@@ -64,8 +67,8 @@ const probe = new (class extends codec.Packer {
   }
 
   value(value, depth) {
+    super.value(value, depth);
     if (isObject(value)) this.visit?.(value);
-    return super.value(value, depth);
   }
 
   held(value, depth) {
@@ -78,33 +81,62 @@ const isObject = value => typeof value === 'object' && value !== null;
 
 const markRestored = object => restored.add(object);
 
-/** Whether an object is nothing but its data. `views` has the dates, and each buffer's last view. */
-function isRestorable(object, views) {
-  if (ArrayBuffer.isView(object)) {
-    const [other, end] = [views.get(object.buffer), view => view.byteOffset + view.byteLength];
-    views.set(object.buffer, object);
-    return !other || end(other) <= object.byteOffset || end(object) <= other.byteOffset;
-  }
-  if (types.isDate(object) && views.size === views.set(object).size) return false;
-  if (types.isRegExp(object)) return !object.lastIndex && !Object.keys(object).length;
-  const keepsKeys = !(types.isDate(object) || types.isSet(object));
-  const isData = key => {
-    const { enumerable, writable } = Object.getOwnPropertyDescriptor(object, key);
-    return enumerable ? writable && keepsKeys && typeof key === 'string' : BUILT_IN.includes(key);
-  };
-  return (
-    Object.isExtensible(object) &&
-    Object.getPrototypeOf(object) &&
-    Reflect.ownKeys(object).every(isData)
-  );
+/** Python stores these without an identity. */
+const isAtom = object => types.isDate(object) || Buffer.isBuffer(object);
+
+/** Whether a typed array has only its items. Listing the keys of a long one would be slow. */
+function hasOnlyItems(view) {
+  if (view.length <= SMALL_BYTES) return Reflect.ownKeys(view).length === view.length;
+  return inspect(view, NO_ITEMS) === inspect(view.subarray(), NO_ITEMS);
 }
 
-/** Called for each object of a key that is saved. Those of a large value are examined once. */
-function examine(views, object) {
-  const other = holders.get(object);
-  if (!other || probe.key.size <= RECENT_BYTES) probe.key.isExact &&= isRestorable(object, views);
-  if (other !== probe.key) holders.set(object, probe.key);
-  if (other && other !== probe.key) sharing.add(other).add(probe.key);
+/** Whether an object is nothing but its data. */
+function isRestorable(object) {
+  if (!Object.isExtensible(object) || !Object.getPrototypeOf(object)) return false;
+  if (types.isTypedArray(object)) return hasOnlyItems(object);
+  const keepsKeys = !(types.isDate(object) || types.isSet(object) || types.isRegExp(object));
+  return Reflect.ownKeys(object).every(key => {
+    const { enumerable, value, writable } = Object.getOwnPropertyDescriptor(object, key);
+    if (enumerable) return writable && keepsKeys && typeof key === 'string';
+    if (types.isRegExp(object)) return key === 'lastIndex' && !value;
+    if (types.isNativeError(object)) return ERROR_KEYS.includes(key);
+    return key === 'length' && Array.isArray(object);
+  });
+}
+
+/** Called for each object of a key that is saved. Most of a large value are examined once. */
+function examine(object) {
+  const [{ key }, other, isView] = [probe, holders.get(object), types.isTypedArray(object)];
+  if (!probe.isLive && (!other || isView || key.size <= RECENT_BYTES))
+    key.isExact &&= isRestorable(object);
+  if (other !== key) holders.set(object, key);
+  if (other && other !== key && !isAtom(object)) sharing.add(other).add(key);
+  if (!isView && !types.isDate(object)) return;
+  const [memory, start, size] = isView
+    ? [object.buffer, object.byteOffset, object.byteLength]
+    : [object, 0, 1];
+  if (!key.spans.has(memory)) key.spans.set(memory, []);
+  if (size) key.spans.get(memory).push({ key, object, start, end: start + size });
+}
+
+/** Report the dates and views that overlap, because a restart separates them. */
+function reportOverlaps(spans) {
+  let last;
+  for (const span of spans.sort((a, b) => a.start - b.start)) {
+    if (span.start < last?.end && (span.object !== last.object || isAtom(span.object)))
+      span.key.overlaps(last.key);
+    if (!last || span.end > last.end) last = span;
+  }
+}
+
+function findOverlaps(key) {
+  for (const [memory, spans] of key.spans) {
+    const others = users.get(memory)?.filter(each => each !== key && each.spans.has(memory)) ?? [];
+    users.set(memory, [...others, key]);
+    reportOverlaps(spans);
+    const current = others.filter(each => !unsaved.has(each)); // an object may merely have moved
+    if (current.length) reportOverlaps([...current, key].flatMap(each => each.spans.get(memory)));
+  }
 }
 
 /** Return a digest of what Python sees of a value, and its size in bytes. */
@@ -127,6 +159,9 @@ class Key {
   isLive = false;
   isExact = true;
   hasWarned = false;
+  hasOverlap = false;
+  /** What it had of each date and ArrayBuffer at the last save. */
+  spans = new Map();
 
   constructor(scope, name, isAway) {
     this.scope = scope;
@@ -173,6 +208,13 @@ class Key {
     this.hasChanged(markRestored);
   }
 
+  overlaps(other) {
+    if (other === this) return void (this.isExact = false);
+    if (this.hasOverlap && other.hasOverlap) return;
+    this.hasOverlap = other.hasOverlap = true;
+    border.notify('context.overlap', ...[other, this].map(key => [...key.scope.place, key.name]));
+  }
+
   moveLast() {
     this.isNew = true;
     this.scope.keys.delete(this.name);
@@ -200,10 +242,12 @@ class Key {
     const { isExact: wasExact, isNew } = this;
     this.isNew = false;
     if (isNew) this.digest = '';
-    if (this.hasChanged(examine.bind(null, new Map()))) {
+    this.spans.clear();
+    if (this.hasChanged(examine)) {
       this.changedAt = this.savedAt;
       codec.withSubclasses(() => border.notify('context.save', ...this.record, isNew));
     }
+    findOverlaps(this);
     if (wasExact && !this.isExact && !this.isLive)
       border.notify('context.inexact', ...this.scope.place, this.name);
     if (isShared) this.isAway = true;
@@ -365,7 +409,10 @@ function dropRemoved() {
     const { scopes, lent, memory } = stores.get(name);
     const scope = lent.get(id);
     save([...unsaved].filter(key => key.scope === scope));
-    for (const key of scope.keys.values()) exposed.delete(key);
+    for (const key of scope.keys.values()) {
+      exposed.delete(key);
+      key.spans.clear();
+    }
     lent.delete(id);
     scopes.delete(scope.id);
     delete memory.data[scope.id];
