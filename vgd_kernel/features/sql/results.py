@@ -27,6 +27,8 @@ NANOSECONDS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 
 _AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
 _USE_FRAME = "Set Result to a DataFrame to keep its type."
+_USE_ARROW = "Set Result to an Arrow table to keep its type."
+_PLAIN_ITEMS = {"ARRAY OF DATE": "text", "ARRAY OF TIME": "text", "ARRAY OF INTERVAL": "seconds"}
 _NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
 _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
 _TOO_LONG = "decimals, because a value has more digits than a float. For the same type every time, "
@@ -204,7 +206,10 @@ def _shape(kind: Any) -> Any:
 
 
 def _unstable_types(frame: Any, declared: Sequence[str], database: Database) -> Iterator[str]:
-    """Yield a warning for each numeric column that other rows would give another type."""
+    """Yield a warning for each column that loses its type, or would have another in other rows."""
+    for name, kind in zip(frame, declared, strict=False):
+        if items := _PLAIN_ITEMS.get(kind):
+            yield f'Column "{name}"{RETURNED_AS}lists of {items}. {_USE_ARROW}'
     for at, (name, column) in enumerate(frame.items() if database.exact_decimals else ()):
         if "DECIMAL" in declared[at : at + 1] and not column.count():
             yield f'Column "{name}"{RETURNED_AS}{_NO_SCALE}'

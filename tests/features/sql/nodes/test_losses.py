@@ -351,3 +351,18 @@ def test_an_infinite_postgresql_date_is_named(stack, url, cell):
     desk = Desk(stack, engine="server", credentials={"url": url})
     error = desk.ask(f"SELECT current_date AS since, {cell} AS until")["error"]
     assert 'Column "until" has a value' in error["message"]
+
+
+@pytest.mark.parametrize(
+    ("type", "cell"), [("DATE", FINE.date()), ("TIME", FINE.time()), ("INTERVAL", timedelta(1))]
+)
+def test_an_array_that_a_dataframe_changes_gets_a_warning(type, cell):
+    def result(rows, output):
+        fetched = Fetched(["a"], rows, declared=[f"ARRAY OF {type}"])
+        return fetched.result(Database("server", url="postgresql://db/db", output=output))
+
+    for rows in ([([cell],)], []):
+        (warning,) = result(rows, "dataframe").warnings
+        assert warning.startswith('Column "a" is returned as lists of')
+    exact = result([([cell],)], "arrow")
+    assert (exact.rows["a"].to_pylist(), exact.warnings) == ([[cell]], [])
