@@ -423,3 +423,21 @@ def test_a_shortened_sheet_name_is_reported_exactly():
 def test_lists_without_items_get_a_warning_in_parquet():
     [warning] = written("t.parquet", {"tags": [[], None]})
     assert '"tags" got Parquet\'s item type null' in warning
+
+
+@pytest.mark.parametrize("path", ["s-{}.parquet", "{}/s.parquet", "day={}/all/s.parquet"])
+def test_a_dated_series_warns_of_changed_added_and_missing_columns(path):
+    assert not stored({"kg": [1], "a": [1]}, first := path.format("2024-01-31"))
+    warnings = stored({"b": [1], "kg": [1.5]}, path.format("2024-02-01"))
+    assert [text.partition(f" in {first}, so")[0] for text in warnings] == [
+        'Column "kg" is double, but int64',
+        'Column "a" is missing, but int64',
+        'Column "b" is int64, but missing',
+    ]
+    assert not stored({"other": [1]}, path.format("2024-02-02"))
+
+
+def test_numbered_folders_and_unlike_files_are_no_series():
+    assert not stored({"kg": [1]}, "1/s-1.parquet")
+    assert not stored({"kg": [1.5]}, "2/s-1.parquet")
+    assert not stored({"kg": [1], "n": [1]}, "2/s-2.parquet")

@@ -262,29 +262,36 @@ def merged_blanks(cells: set[tuple[str, str | None]]) -> list[str]:
 
 
 def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
-    """Warn if a new Parquet file has other types than the one before it, such as yesterday's.
+    """Warn if a new Parquet file has another schema than the one before it, such as yesterday's.
 
-    That is the preceding name that differs only in its digits, if the file has the same columns.
-    A short number that is attached to a word, as in ``out2``, makes no series.
+    That is the preceding path that differs only in the digits of its name and of dated folders.
+    A short number that is attached to a word, as in ``out2``, makes no series, and files with other
+    columns need a date to be one.
     """
     from pyarrow import parquet
 
     split = re.compile(r"\d{4,}|0\d+|(?<![a-zA-Z\d])\d+").split
-    parts = split(target.name)
+    dated = re.search(r"(?<!\d)20\d\d([-_/]|/month=)?[01]\d", path := target.as_posix())
+    root = target.parents[path.count("/", dated.start()) if dated else 0]
+    parts = split(name := target.relative_to(root).as_posix())
     if style.format != "parquet" or len(parts) == 1 or target.name.startswith("."):
         return []
-    series = target.parent.glob("*".join(map(glob.escape, parts)))
-    earlier = (x for x in series if x.name < target.name and split(x.name) == parts)
+    series = (x.relative_to(root).as_posix() for x in root.glob("*".join(map(glob.escape, parts))))
+    earlier = (x for x in series if x < name and split(x) == parts)
     with suppress(OSError, pa.ArrowInvalid):
-        if (before := max(earlier, default=None)) and guard.allows_path(before):
-            old, new = (parquet.read_schema(path) for path in (before, target))
+        if (before := max(earlier, default=None)) and guard.allows_path(root / before):
+            schemas = map(parquet.read_schema, (root / before, target))
+            old, new = ({field.name: str(field.type) for field in each} for each in schemas)
+            is_series = old.keys() == new.keys() or (dated and old.keys() & new.keys())
+            types = [(x, old.get(x, "missing"), new.get(x, "missing")) for x in old | new]
             return [
-                f"Column {quoted(a.name)} is {b.type}, but {a.type} in {before.name}, so other "
-                f"programs may misread the files together. {_SET_TYPE}"
+                f"Column {quoted(column)} is {b}, but {a} in {before}, so other programs may "
+                "misread the files together."
+                + f" {_SET_TYPE}" * ("missing" not in (a, b))
                 + ' In "sql", Exact decimals keeps decimals.'
-                * ("decimal" in f"{a.type}{b.type}")
-                for a, b in (zip(old, new, strict=True) if old.names == new.names else ())
-                if str(a.type).replace("large_", "") != str(b.type).replace("large_", "")
+                * ("decimal" in a + b and "missing" not in (a, b))
+                for column, a, b in types
+                if is_series and a.replace("large_", "") != b.replace("large_", "")
             ]
     return []
 
