@@ -308,7 +308,8 @@ def _matches(scope: Scope, arguments: Sequence[Value]) -> Value:
     code = scope.series(scope.to("text", arguments[0])).within()
     pattern = _fixed(scope, "pattern", arguments[1])
     compiled = check_pattern(str(arguments[1].constant), scope.field, arguments[1].span)
-    if re.search(r"\\[bwBW]", compiled.pattern):  # for Arrow, ö is no letter
+    lacks_anchor = r"\Z" in compiled.pattern and functions()["text_is_object"]()  # in pandas 2
+    if lacks_anchor or re.search(r"\\[bwBW]", compiled.pattern):  # for Arrow, ö is no letter
         code += '.astype("string[python]")'
     if compiled.groups:  # contains() would warn of them
         return Value(f"{code}.str.count({pattern}).fillna(0) > 0", "boolean", Binding.COMPARISON)
@@ -320,7 +321,7 @@ def _like(flags: str) -> Write:
         text, pattern = arguments
         _fixed(scope, "pattern", pattern)
         parts = _LIKE_PARTS.sub(_like_part, str(pattern.constant))
-        anchored = re.sub(r"^\^\.\*|(?<!\\)\.\*\$$", "", f"^{parts}$")
+        anchored = re.sub(r"^\^\.\*|(?<!\\)\.\*\\Z$", "", rf"^{parts}\Z")
         return _matches(scope, [text, constant(f"(?{flags}){anchored}", pattern.span)])
 
     return write

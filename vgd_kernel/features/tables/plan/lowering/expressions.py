@@ -9,6 +9,7 @@ from __future__ import annotations
 import ast
 import copy
 import inspect
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
@@ -259,6 +260,8 @@ class Translator:
 
     def _method(self, node: ast.expr, value: Any) -> Term | None:
         path, arguments, keywords = self._chain(node)
+        if path in ("str.contains", "str.count") and "regex" not in (x.arg for x in keywords):
+            self._check_dialect(*map(self.term, arguments))
         method = ROW_WISE.get(path) or COLUMN_WISE.get(path)
         if method is None:
             return None
@@ -277,6 +280,15 @@ class Translator:
             is_empty = terms[0].exact.count() == 0
             self.checks.append(refuse_if(is_empty, "A column of dates or durations is empty."))
         return Term(value, source.cast(kind))
+
+    def _check_dialect(self, text: Term, pattern: Term) -> None:
+        r"""Refuse what Arrow and Python match differently; for ``$`` and ``\d``, cells pick one."""
+        reason = "The meaning of its regular expression depends on all rows."
+        if re.search(r"\$|\\[dD]", pattern.value):
+            if re.search(r"\[:|\{,|[İı]", pattern.value):
+                raise NotLowered(reason)
+            if re.search(r"\(\?[a-z]*i", pattern.value):
+                self.checks.append(refuse_if(text.raw.str.contains("[İı]").sum(), reason))
 
     def _check_range(self, path: str, terms: list[Term], result: pl.DataType) -> None:
         """Leave numbers to pandas that are too large for the translation of a method."""

@@ -26,8 +26,8 @@ Method = Callable[..., pl.Expr | None]
 
 _SPACES = "".join(filter(str.isspace, map(chr, range(0x3001))))
 _EMPTY, _TRUE = Term(None), Term(True)
-_PLAIN_PATTERN = re.compile(r"(\(\?[is]+\))?([^\\\[{(]|\\[ -/?\[-^{-~])*")
-"""Without classes, counts and groups, a regular expression means the same to Arrow and polars."""
+_PLAIN_PATTERN = re.compile(r"(\(\?[is]+\))?([^\\\[{($]|\\[ -/?\[-^{-~])*(?P<end>\\Z)?")
+"""Without classes, counts, groups and ``$``, a pattern means the same to pandas and polars."""
 _PERIODS = {"h": "1h", "D": "1d", "W": "1w", "M": "1mo", "Q": "1q", "Y": "1y"}
 
 
@@ -86,9 +86,10 @@ def _slice(text: Term, start: Term, stop: Term = _EMPTY) -> pl.Expr | None:
 def _contains(
     text: Term, part: Term, *, na: Term, case: Term = _TRUE, regex: Term = _TRUE
 ) -> pl.Expr | None:
-    if not _is_arrow(text.dtype) or (regex.value and not _PLAIN_PATTERN.fullmatch(part.value)):
-        return None
     pattern = part.value if regex.value else pl.escape_regex(part.value)
+    if not (_is_arrow(text.dtype) and (plain := _PLAIN_PATTERN.fullmatch(pattern))):
+        return None
+    pattern = pattern[:-1] + "z" if plain["end"] else pattern
     return text.raw.str.contains(pattern if case.value else f"(?i){pattern}").fill_null(na.raw)
 
 
