@@ -1,12 +1,16 @@
 """SQL syntax in formulas, and steps known from Power Query, against DuckDB's answers."""
 
+import datetime
+
 import duckdb
 import pandas as pd
+import pyarrow as pa
 import pytest
 from table_chains import assert_as_reference, query_of, run
 
 from vgd_kernel import Flow, col
 from vgd_kernel.features.tables import sugar
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
@@ -273,3 +277,72 @@ def test_queries_include_the_whole_last_day_too():
     for bound in ("day", "date(2024, 1, 31)", "date('2024-02-01') - 1", "today()"):
         links = [(add(f"at between '2024-01-01' and {bound}"), [])]
         assert_as_reference(lowering.collect(query_of(DAYS, links), run), DAYS, links)
+
+
+def test_like_does_not_ignore_a_trailing_newline():
+    table = pd.DataFrame({"c": ["ab", "ab\n", "AB\n", "a\n", "ab$", "a\\Z"]})
+    for test in ("like 'ab'", "ilike 'AB'", "not like '%b'", "like 'a_'", "like '%$'", "like '%Z'"):
+        links = [(add(f"c {test}"), [])]
+        with duckdb.connect() as database:
+            database.register("t", table)
+            expected = database.sql(f"select c {test} from t").fetchall()
+        assert rows(links[0][0].apply(table)[0][["x"]]) == expected, test
+        assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+
+
+@pytest.mark.parametrize(
+    "pattern",
+    [
+        *("^ab$", "^(ab)$", r"b\Z", r"b\$", r"\\Z", "a.", "(?s)a.", r"a\s", r"\d", r"\bb", r"^\w$"),
+        *("(?i)k", "(?i)ss", "(?i)i", "(?i)AB$", "^$"),
+    ],
+)
+def test_a_pattern_matches_the_same_in_a_query(pattern):
+    cells = ["ab", "ab\n", "a\n", "a\r", "a\v", "a\xa0", "٣", "öb", "\u212a", "ß", "\n", "", None]
+    table = pd.DataFrame({"c": [*cells, "b$", "\\Z", *["İ"] * ("$" not in pattern)]})
+    matches = add(f"matches(c, '{pattern}')")
+    for step in (matches, DatesAndTexts(column="c", action="extract", pattern=pattern)):
+        if step is matches or not pattern.startswith("(?"):
+            links = [(step, [])]
+            assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+
+
+@pytest.mark.parametrize("pattern", ["(?i)i$", "a{,2}$"])
+def test_a_pattern_whose_dialect_depends_on_the_rows_is_not_streamed(pattern):
+    links = [(add(f"matches(c, '{pattern}')"), [])]
+    with pytest.raises(lowering.NotLowered, match="regular expression"):
+        lowering.collect(query_of(pd.DataFrame({"c": ["İ", "a\n"]}), links), run)
+
+
+@pytest.mark.parametrize("expression", ["day + cut", "cut + day", "at + cut"])
+def test_a_time_of_day_is_added_to_a_date(expression):
+    columns = {
+        "day": pa.array([datetime.date(2024, 1, 2), None]),
+        "at": pa.array([pd.Timestamp("2024-01-02"), None], pa.timestamp("ms")),
+        "cut": pa.array([datetime.time(10, 5, 0, 7), None]),
+    }
+    table = pa.table(columns)
+    full, blank = (add(expression).apply(from_arrow(x))[0]["x"] for x in (table, table[1:]))
+    assert full.tolist() == [pd.Timestamp("2024-01-02 10:05:00.000007"), pd.NaT]
+    assert full.dtype == blank.dtype
+
+
+@pytest.mark.parametrize("is_ordered", [False, True])
+@pytest.mark.parametrize(
+    "step",
+    [
+        *(CleanTable(rules=[{"action": "fill", "value": value}]) for value in ("0", "none")),
+        CleanTable(rules=[{"action": "trim"}]),
+        *(
+            GroupRows(by="g", summaries=[{"column": "c", "function": function}])
+            for function in ("min", "max", "first")
+        ),
+    ],
+)
+def test_a_dictionary_without_values_gives_the_usual_types(step, is_ordered):
+    def types(cells):
+        column = pa.array(cells, pa.string()).cast(pa.dictionary("int32", "string", is_ordered))
+        table = pa.table({"g": pa.array([1] * len(cells), pa.int64()), "c": column})
+        return str(to_arrow(step.apply(from_arrow(table))[0]).schema.types).replace("large_", "")
+
+    assert types(["x", None]) == types([None, None]) == types([])

@@ -403,7 +403,7 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         return Value(code, "number", Binding.PRODUCT, is_single=left.is_single and right.is_single)
     date = scope.to("date", left)
     span = right.within()
-    if right.kind == "duration":
+    if right.kind == "duration" or scope.is_clock(right):
         span = scope.to("duration", right).code
     elif right.kind != "other":
         if date.has_zone:

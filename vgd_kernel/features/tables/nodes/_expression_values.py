@@ -317,7 +317,7 @@ class Scope:
                 advice = _ADVICE["duration"]
                 _columns.converted(self.table, value.column, code, "duration", advice, self.field)
         elif self.is_clock(value):
-            code = f"pd.to_timedelta(spell_cells({self.series(value).code}))"
+            code = f'pd.to_timedelta(spell_cells({self.series(value).code})).astype("m8[us]")'
             return Value(code, "duration", span=value.span)
         elif value.kind in ("duration", "unknown"):
             code, frame = f"pd.to_timedelta({value.code})", self.table.frame

@@ -9,7 +9,6 @@ from typing import Literal
 from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     dates,
-    declared_order,
     exact_numbers,
     is_arrow_decimal,
     is_category,
@@ -128,7 +127,7 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
     if function in ("min", "max"):
         return comparable(table, name, field)
     if function in ("first", "last") and is_category(table, name):
-        if table.frame is not None and declared_order(table.frame[name].dtype):
+        if table.frame is not None and table.frame[name].cat.ordered:
             return table.column(name)
         is_text = table.kind(name) in ("text", "unknown")
         return (

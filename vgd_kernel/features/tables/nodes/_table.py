@@ -192,7 +192,8 @@ def kind_of(column: pd.Series[Any]) -> Kind:
     import pandas as pd
 
     if isinstance(column.dtype, pd.CategoricalDtype):
-        return kind_of(column.dtype.categories.to_series())
+        kind = kind_of(column.dtype.categories.to_series())
+        return "text" if kind == "unknown" else kind  # Arrow's strings, on a day without any
     if isinstance(column.dtype, pd.StringDtype):
         return "text"
     if column.dtype.name.startswith(("decimal", "null")):  # Arrow's

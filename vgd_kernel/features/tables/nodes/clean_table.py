@@ -286,10 +286,10 @@ def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:
     """Return code that restores the declared orders that a rule has dropped; warn of the others."""
     codes = {}
     for name, dtype in dtypes.items() if rule.action != "text" else ():
-        if not (order := declared_order(dtype)) or name not in _columns(table):
+        is_ordered = getattr(dtype, "ordered", False)
+        if not (is_ordered and name in _columns(table) and is_free_text(table, name)):
             continue
-        if not is_free_text(table, name):
-            continue
+        order = declared_order(dtype)  # empty on a day without values
         new = {
             "fill": {rule.value},
             "replace": {rule.to} - {""},
