@@ -36,8 +36,9 @@ EXPECTED_SKIPS = (
     "the kubelet rig needs",
     "needs Wine on x86-64",
     "buildah needs a mount namespace",
+    "this Arrow cannot write string views",
 )
-"""Reasons that depend on the kernel of the CI host. In CI, any other skip fails."""
+"""Reasons that depend on the CI host's kernel or an old library. In CI, any other skip fails."""
 
 
 class ProcessGuard:

@@ -420,6 +420,9 @@ def frame_of(
             raise SqlError(f'Column "{name}" has dates outside years 1 to 9999. CAST it AS TEXT.')
         elif types.is_nested(column.type):  # in the form that `as_declared` recognizes
             series[name] = pd.Series(arrow_columns.object_cells(column), dtype=object)
+        elif types.is_dictionary(column.type):  # Arrow 18 cannot convert DuckDB's unsigned codes
+            kind = pyarrow.dictionary(pyarrow.int32(), column.type.value_type, column.type.ordered)
+            series[name] = column.cast(kind).to_pandas(use_threads=False)
         else:
             series[name] = column.to_pandas(use_threads=False, integer_object_nulls=True)
     arrays = zip(names, columns, strict=True)

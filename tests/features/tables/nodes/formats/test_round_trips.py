@@ -32,9 +32,15 @@ def stored(table, path, split=None):
     ]
 
 
+def readable_codes(dictionary):
+    """Return its index type, and the one that Arrow reads from Parquet: int32 in version 18."""
+    parquet.write_table(pa.table({"c": pa.nulls(0, dictionary)}), file := pa.BufferOutputStream())
+    return dictionary.index_type, parquet.read_table(file.getvalue())["c"].type.index_type
+
+
 def assert_same(copy, table, seed):
     for own, declared in zip(copy.schema.types, table.schema.types, strict=True):
-        assert own == declared or own.index_type == declared.index_type, seed  # of a dictionary
+        assert own == declared or own.index_type in readable_codes(declared), seed
     assert repr(copy.to_pylist()) == repr(table.to_pylist()), seed  # NaN and -0.0 too
 
 

@@ -342,11 +342,15 @@ def as_objects(frame: Any) -> Any:
 
 
 def noting_types(frame: Any, kinds: dict[str, Any]) -> Any:
-    """Return a table after noting the Arrow types that `as_declared` is to restore."""
+    """Return a table after noting the Arrow types that `as_declared` and `to_arrow` restore."""
     import pyarrow as pa
 
     if held := {name: kind for name, kind in kinds.items() if is_held(kind)}:
         frame.attrs[ARROW_TYPES] = pa.schema(held).serialize().to_pybytes().hex()
+    texts = (name for name, kind in kinds.items() if kind in _string_types())
+    if empty := [x for x in texts if frame[x].dtype == object and not frame[x].count()]:  # pandas 2
+        notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
+        frame.attrs[STRING_TYPES] = json.dumps(notes | dict.fromkeys(empty, "string"))
     return frame
 
 
