@@ -54,6 +54,21 @@ def test_a_look_finds_what_changed_since_the_last_one(contexts, ledger):
     assert dict(ledger.changes()) == {(STATES, "n", "seen"): b"2"}
 
 
+@pytest.mark.parametrize("is_linked_later", [False, True])
+def test_keys_that_share_an_object_are_named_once(contexts, ledger, caplog, is_linked_later):
+    flow, meter = contexts.store("flow", "n", "tab"), {"kwh": 0}
+    flow.set("a", meter)
+    flow.set("equal", [dict(meter)] * 2)
+    flow.set("volatile", meter, "fast")
+    if is_linked_later:
+        dict(ledger.changes())
+    flow.set("b", {"all": [meter]})
+    dict(ledger.changes(whole=is_linked_later))
+    assert "values 'a' (tab), 'b' (tab) share an object" in caplog.text
+    dict(ledger.changes(whole=True))
+    assert len(caplog.messages) == 1
+
+
 def test_a_container_that_is_changed_in_place_is_found_when_it_was_handed_out(contexts, ledger):
     flow = contexts.store("flow", "n", "tab")
     items = []

@@ -95,7 +95,8 @@ class Watched:
         elif isinstance(event, StatusChanged):
             self.statuses[event.node] = event.text
         elif isinstance(event, LogRecord):
-            is_note = event.level == "info" and "runs in Node-RED's runtime." in event.text
+            notes = ("runs in Node-RED's runtime.", "moves back from Node-RED's runtime")
+            is_note = event.level == "info" and any(each in event.text for each in notes)
             (self.engine_notes if is_note else self.log).append(event.text)
         self._changed.set()
 

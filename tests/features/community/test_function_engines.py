@@ -575,6 +575,7 @@ async def test_a_join_in_python_collects_the_same_object_twice(make_palette, tmp
     [
         {"type": "split", "property": "payload.list", "stream": True},
         {"type": "csv", "hdrout": "once"},
+        {"type": "batch", "mode": "count", "count": 2, "overlap": 1},
         {"type": "switch", "property": "payload", "rules": [{"t": "eq", "vt": "prev"}]},
     ],
 )
@@ -886,6 +887,38 @@ async def test_a_full_deploy_returns_a_tab_to_python_with_its_context(make_palet
         await flow.run.deploy(flow.run._components.plan.document, "full")
         assert not flow.run.engines()
         assert (await flow.ask("f"))[0]["payload"] == 2
+        assert flow.log == []
+    assert flow.engine_notes[-1].startswith('The tab "T" moves back')
+
+
+@pytest.mark.asyncio
+async def test_a_move_to_python_names_the_keys_that_become_plain_data(make_palette):
+    code = """const [linked, date] = [{}, new Date()];
+      Object.entries({
+        instance: [new (class { get price() { return 1 } })()], getter: {get n() { return 1 }},
+        derived: Object.create({n: 1}), url: new URL('http://localhost'), a: linked, b: [linked],
+        c: date, d: date, exact: [{n: 1}, new Map(), new Date()],
+      }).forEach(([key, value]) => flow.set(key, value));
+      return msg"""
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        await flow.ask("f")
+        await flow.deploy([FUNCTION | {"func": "return msg"}])
+        await flow.run.deploy(flow.run._components.plan.document, "full")
+        (warning,) = flow.log
+    assert re.findall(r"'(\w+)'", warning) == [*"abcd", "derived", "getter", "instance", "url"]
+
+
+@pytest.mark.asyncio
+async def test_a_move_to_the_runtime_names_the_keys_that_lose_a_link(make_palette):
+    rules = [
+        {"t": "set", "p": key, "pt": "flow", "to": "payload", "tot": "msg", "dc": key == "copy"}
+        for key in ("meter", "active.now", "copy")
+    ]
+    change = {"id": "c", "type": "change", "rules": rules, "wires": [["out"]]}
+    async with make_palette().run([change]) as flow:
+        await flow.ask("c", {"kwh": 0})
+        await flow.deploy([change, FUNCTION])
+        assert """values 'active' ("T"), 'meter' ("T") share an object""" in flow.log[-1]
 
 
 @pytest.mark.asyncio

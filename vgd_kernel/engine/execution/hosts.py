@@ -24,7 +24,7 @@ from vgd_kernel.engine.planning.islands import (
 )
 from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
-from vgd_kernel.engine.state.context_loans import Loans, export_values
+from vgd_kernel.engine.state.context_loans import Loans, altered_keys, export_values
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
@@ -48,6 +48,13 @@ _ANSWER_S = 1.0
 
 def _functions(plan: Plan, ids: Iterable[str]) -> set[str]:
     return {id for id in ids if id in plan.nodes and plan.nodes[id].builtin_type == "function"}
+
+
+def _owners(plan: Plan, ids: Iterable[str]) -> set[str]:
+    """Return the tabs and subflow instances of some nodes, and `GLOBAL` if one of them uses it."""
+    nodes = [plan.nodes[id] for id in ids if id in plan.nodes]
+    owners = {node.container for node in nodes}
+    return owners | {GLOBAL for node in nodes if uses_global(node.entry, in_subflow=False)}
 
 
 class Hosts:
@@ -122,10 +129,23 @@ class Hosts:
                 text = "Its messages waited over a restart, so their objects are now copies, not"
                 text += " those in the context. Look them up there by ID."
                 self._components.reports.log(self._components.nodes[id], "warn", text)
-        moved = [plan.nodes[id] for id in _functions(plan, self.islands.hosted - before.hosted)]
-        owners = {node.container for node in moved}
-        owners |= {GLOBAL for node in moved if uses_global(node.entry, in_subflow=False)}
-        for key in export_values(contexts, owners):
+        self._move_contexts(before)
+
+    def _move_contexts(self, before: Islands) -> None:
+        """Prepare the contexts of the tabs that change their engine, and log what they lose."""
+        plan, contexts = self._components.plan, self._components.contexts
+        entering, tabs = self.islands.hosted - before.hosted, self.containers()
+        returning = (before.reasons.keys() - self.islands.reasons.keys()) & {"", *tabs}
+        for tab in sorted(returning):
+            self.log("info", engine_note(tab, tabs.get(tab, ("",))[0], None))
+        owners = returning | _owners(plan, before.hosted - self.islands.hosted)
+        if returning and (keys := altered_keys(contexts, owners, to_python=True)):
+            text = "Their methods, getters, prototypes and links are lost. Set them again."
+            self.log("warn", f"The context values {keys} move to Python as plain data. {text}")
+        if entering and (keys := altered_keys(contexts, _owners(plan, entering), to_python=False)):
+            text = "In Node-RED's runtime each gets its own copy. Link them again if that matters."
+            self.log("warn", f"The context values {keys} share an object. {text}")
+        for key in export_values(contexts, _owners(plan, _functions(plan, entering))):
             text = "has a function, timer or instance that cannot move to Node-RED's runtime"
             self.log("warn", f"The context value {key!r} {text}, so it was deleted.")
 

@@ -115,9 +115,11 @@ class Islands:
         }
 
 
-def engine_note(tab: str, label: str | None, reason: str) -> str:
-    """Return the sentences that say why a tab is an island."""
+def engine_note(tab: str, label: str | None, reason: str | None) -> str:
+    """Return the sentences that say why a tab is an island, or that it is no longer one."""
     where = f'The tab "{label or tab}"' if tab else "The flow"
+    if reason is None:
+        return f"{where} moves back from Node-RED's runtime to the Python engine."
     return f"{where} runs in Node-RED's runtime. {reason}"
 
 
@@ -256,6 +258,8 @@ def _needs_originals(node: NodePlan) -> bool:
     kind, entry = node.builtin_type, node.entry
     if kind == "join" and entry.get("mode", "auto") != "auto":
         only_passes = entry.get("mode") == "custom" and entry.get("build") != "merged"
+    elif kind == "batch" and entry.get("mode", "count") == "count":
+        only_passes = entry.get("overlap") in (None, "", 0, "0")  # else it sends a message again
     else:
         only_passes = kind in HOLDING - {"csv"}
     is_exact = only_passes and not (sets_nested_property(entry) or may_keep_objects(entry))

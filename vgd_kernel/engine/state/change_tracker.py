@@ -19,7 +19,7 @@ from typing import Any, Protocol, cast
 
 from vgd_kernel.engine.state.acknowledgements import DEAD_LETTERS, PENDING, RECEIPTS
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
-from vgd_kernel.engine.state.snapshot import HELD
+from vgd_kernel.engine.state.snapshot import HELD, linked_keys
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpResponse
 from vgd_kernel.model.runtime.buffering import Backlog, placeholder
@@ -46,6 +46,9 @@ RANKS = ":rank"
 
 MAX_BYTES = 8 * 1024 * 1024
 """Larger values are not saved, because every change would rewrite them in full."""
+
+_LINK_PARTS = 1000
+"""Only so many parts of a value are searched for links, which keeps saving fast."""
 
 
 class OversizeError(ValueError):
@@ -167,6 +170,7 @@ class ChangeTracker:
         self._contexts = contexts
         self._encode_plain, self._encode_typed = encode, encode_typed or encode
         self._inexact: set[str] = set()  # what has been reported
+        self._linked: set[Key] = set()
         self._node = ""  # whose messages are being encoded
         self._digests = {key: hash(data) for key, data in known.items() if key[0] != LOGS}
         stored: dict[str, list[str]] = {}
@@ -198,6 +202,7 @@ class ChangeTracker:
         marked, self._marked = self._marked, {}
         if whole:
             marked |= dict.fromkeys(self._keys())
+        self._report_links(key for key in marked if whole or key not in self._digests)
         for key in marked:
             store = self._contexts.stores.get(key[0])
             if key[0] != RANKS:
@@ -225,6 +230,16 @@ class ChangeTracker:
             yield from self._log(DEAD_LETTERS, Backlog(lambda: custody.dead_letters))
         if has_logs:
             yield from self._held_changes()
+
+    def _report_links(self, keys: Iterable[Key]) -> None:
+        tables = {store.name: store.last_known for store in self._stores}
+        values = {key: tables.get(key[0], {}).get(key[1], {}).get(key[2]) for key in keys}
+        if not (linked := linked_keys(values, _LINK_PARTS)) <= self._linked:
+            self._linked |= linked
+            self._warn(
+                f"The context values {self._contexts.describe_keys(linked)} share an object. After "
+                "a restart each has its own copy. Link them again at startup if that matters."
+            )
 
     def _rank_changes(
         self, order: KeyOrder, marked: Collection[Key], *, whole: bool

@@ -7,13 +7,14 @@ Node.js saved, which is what snapshots, backends and the next Node.js process ge
 """
 
 import asyncio
+import sys
 from collections.abc import Callable, Container, Iterator, Mapping
 from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
 from vgd_kernel.engine.state.contexts import RUN, Contexts
-from vgd_kernel.engine.state.snapshot import has_live_object
+from vgd_kernel.engine.state.snapshot import has_live_object, linked_keys
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.runtime.context_stores import ScopeId
 
@@ -51,6 +52,7 @@ class Loans:
 
     def close(self) -> None:
         """Take back ownership of all values, because the process has exited."""
+        self._contexts.inexact.clear()
         for store in self._contexts.stores.values():
             store.borrower = None
 
@@ -109,6 +111,7 @@ class Loans:
         }
 
     def _warn_inexact(self, name: str, scope: ScopeId, key: str) -> None:
+        self._contexts.inexact.add((name, scope, key))
         if self._contexts.stores[name].on_set is not None:  # something saves the store
             self._contexts.warn(
                 f"A restart restores only the data of {key!r} in the context of "
@@ -118,6 +121,7 @@ class Loans:
             )
 
     def _warn_overlap(self, *keys: tuple[str, ScopeId, str]) -> None:
+        self._contexts.inexact.update((name, scope, key) for name, scope, key in keys)
         if any(self._contexts.stores[name].on_set is not None for name, _, _ in keys):
             names = " and ".join(sorted(repr(key) for _, _, key in keys))
             self._contexts.warn(
@@ -172,6 +176,25 @@ def export_values(contexts: Contexts, owners: Container[str]) -> Iterator[Any]:
                     is_lost = has_live_object(value, set())
                     store.put(scope, key, UNDEFINED if is_lost else value)
                     yield from [key] * is_lost
+
+
+def altered_keys(contexts: Contexts, owners: Container[str], *, to_python: bool) -> str:
+    """Name the keys of some tabs whose values are not the same on the other engine."""
+    if to_python:
+        contexts.update()
+    values = {
+        (name, scope, key): value
+        for name, store in contexts.stores.items()
+        for scope in tuple(store.last_known)
+        for key, value in store.record(scope).items()
+    }
+    if to_python:
+        sharing = contexts.states.get(RUN, {}).get("sharing", ())
+        keys = contexts.inexact | {(name, scope, key) for _, name, scope, key, _ in sharing}
+        keys = {key for key, each in values.items() if key in keys or has_live_object(each, set())}
+    else:
+        keys = linked_keys(values, sys.maxsize)
+    return contexts.describe_keys(key for key in keys if key[1].rpartition(":")[2] in owners)
 
 
 def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:

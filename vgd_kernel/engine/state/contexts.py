@@ -50,6 +50,7 @@ class Contexts:
         logs: Checkpointed items that no node has claimed yet, by node ID or log name.
         log_modes: The mode of the node that wrote each log.
         custody: The run's `Custody`, if these contexts belong to a run.
+        inexact: The keys whose values in Node.js are more than the data that Python has of them.
     """
 
     def __init__(
@@ -97,6 +98,7 @@ class Contexts:
         self.logs: dict[str, list[Any]] = saved.get("logs", {})
         self.log_modes: dict[str, str] = saved.get("modes", {})
         self.custody: Custody | None = None
+        self.inexact: set[tuple[str, ScopeId, str]] = set()
         known = set(self._known_scopes()) if saved else set()
         for name, scopes in saved.get("contexts", {}).items():
             store = self.stores.get(name, self.stores[self.default])
@@ -253,6 +255,10 @@ class Contexts:
         entry = tab.entry if tab else nodes.get(f"{around}-{own}") or nodes.get(own or id, {})
         name = entry.get("name") or entry.get("label")
         return f'"{name}"' if name else str(entry.get("id", id))
+
+    def describe_keys(self, keys: Iterable[tuple[str, ScopeId, Any]]) -> str:
+        """Return the names of some keys and of their scopes' owners, for messages."""
+        return ", ".join(sorted(f"{key!r} ({self.describe(scope)})" for _, scope, key in keys))
 
     def fingerprint(self, id: str) -> str:
         """Return a digest of a node's settings; empty if there is no such node."""

@@ -12,6 +12,7 @@ import hashlib
 import json
 import logging
 from collections.abc import Mapping
+from itertools import islice
 from typing import Any
 
 from vgd_kernel.model.js.kinds import Lent, ObjectValue, exact_copy, subclass_of
@@ -90,6 +91,25 @@ def has_live_object(value: Any, seen: set[int]) -> bool:
         or bool(subclass_of(value))
         or any(has_live_object(part, seen) for part in parts)
     )
+
+
+def linked_keys(values: Mapping[Any, Any], limit: int) -> set[Any]:
+    """Return the keys that share a list or dict, among the first ``limit`` parts of each value."""
+    holders: dict[int, Any] = {}
+    linked: set[Any] = set()
+    for key, value in values.items():
+        parts = [value]
+        for part in parts:
+            if not isinstance(part, (dict, list)):
+                continue
+            if id(part) not in holders:
+                holders[id(part)] = key
+                parts += islice(
+                    part.values() if isinstance(part, dict) else part, limit - len(parts)
+                )
+            elif holders[id(part)] != key:
+                linked |= {key, holders[id(part)]}
+    return linked
 
 
 def is_plain(value: Any, inside: tuple[int, ...] = ()) -> bool:
