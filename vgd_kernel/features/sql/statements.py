@@ -448,7 +448,7 @@ def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
 def inserted_names(
     sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield each column or placeholder that is stored unchanged, with its target column's type."""
+    """Yield each stored column, placeholder or expression ("" if unknown) and its target's type."""
     words = _words(sql, dialect)
     for at in (at for at, word in enumerate(words[:-3]) if word in ("into", "update")):
         types, rest = tables.get(unquoted(words[at + 1]), {}), words[at + 2 :]
@@ -456,8 +456,7 @@ def inserted_names(
             yield source.replace(" ", ""), types.get(unquoted(name), "")
         rest = list(takewhile(";".__ne__, rest)) or ["set"]
         for item in _items(rest[rest.index("set") + 1 :]) if "set" in rest else ():
-            if item[1:2] == ["="] and {*item[3:4]} <= {"where", "when", "on", "returning"}:
-                yield _source(item[2:3]), types.get(unquoted(item[0]), "")
+            yield from ((source, types.get(target, "")) for source, target in _assigned(item))
         if is_merge := words[at - 1] == "merge":
             rest = rest[rest.index("insert") + 1 :] if "insert" in rest else ["set"]
         if rest[:2] == ["by", "name"] or (
@@ -468,12 +467,15 @@ def inserted_names(
         if words[at] == "update" or rest[0] == "set":
             continue
         targets = list(types)
-        if rest[0] == "(":
+        if rest[0] == "(" and _QUERIES.isdisjoint(rest[1:2]):
             targets = [unquoted("".join(item)) for item in _items(rest[1:])]
             rest = rest[2 * len(targets) + 1 :]
         if "where" in rest and "from" not in rest[: rest.index("where")]:
             rest = rest[: rest.index("where")]
         rest = ["select", "*"] if rest[:1] in (["from"], ["table"]) else rest
+        rest = rest[rest[:1] == ["("] :]
+        if rest[:1] != ["select"] and (rest[:1] != ["values"] or ") , (" in " ".join(rest)):
+            yield from (("", types.get(target, "")) for target in targets)
         items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
         sources = [_source(item) for item in items]
         if {*sources} <= {"?"}:
@@ -485,7 +487,22 @@ def inserted_names(
         yield from ((source, types.get(target, "")) for source, target in pairs)
 
 
+def _assigned(item: list[str]) -> Iterator[tuple[str, str]]:
+    """Yield the sources and targets of an item of SET: ``a = :a`` or ``(a, b) = (:a, :b)``."""
+    ends = {"where", "on", "returning", "" if "case" in item else "when"}
+    value = item[item.index("=") + 1 :] if "=" in item else []
+    if item[1:2] == ["="]:
+        yield _source([*takewhile(lambda word: word not in ends, value)]), unquoted(item[0])
+    elif item[:1] == ["("] and "(" in value:
+        value = value[value.index("(") + 1 :]
+        sources = map(_source, _items(value[value[:1] == ["select"] :]))
+        yield from ((next(sources, ""), _source(target)) for target in _items(item[1:]))
+
+
 def _source(item: list[str]) -> str:
-    """Return the name in an item of a select list, without DISTINCT and an alias."""
+    """Return the name or expression in an item of a select list, without DISTINCT and an alias."""
     item = item[item[:1] == ["distinct"] :]
-    return unquoted("".join(item[:1] if item[1:2] == ["as"] else item).removeprefix(":"))
+    item = item[:1] if item[1:2] == ["as"] else item[:-2] if item[-2:-1] == ["as"] else item
+    if item[1:] and not (item[0] == "$" and len(item) == 2):
+        return " ".join(item)
+    return unquoted("".join(item).removeprefix(":"))

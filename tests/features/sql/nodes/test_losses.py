@@ -52,11 +52,15 @@ def test_no_loss_hides_another(engine, type, cell, effects):
     [
         "INSERT INTO t BY NAME SELECT * FROM payload",
         "INSERT INTO t FROM payload",
+        "INSERT INTO t (SELECT id, v FROM payload)",
         "MERGE INTO t USING payload p ON t.id = p.id WHEN NOT MATCHED THEN INSERT",
         "MERGE INTO t USING payload p USING (id) WHEN NOT MATCHED THEN INSERT VALUES (p.id, p.v)",
         "MERGE INTO t USING payload p ON t.id = p.id WHEN MATCHED THEN UPDATE SET v = p.v",
         "UPDATE t SET v = :v WHERE id = :id",
         "UPDATE t SET v = p.v FROM payload p",
+        "UPDATE t SET (id, v) = (:id, :v) WHERE id = :id",
+        "UPDATE t SET (id, v) = (SELECT id, v FROM payload)",
+        "UPDATE t SET id = ?, v = ?",
     ],
 )
 def test_every_way_to_store_a_column_is_checked(sql):
@@ -64,6 +68,40 @@ def test_every_way_to_store_a_column_is_checked(sql):
     types = {"t": {"id": "INTEGER", "v": "DATE"}}
     (warning,) = {*losses(Arguments(table, table), sql, Database(engine="duckdb"), types)}
     assert '"v" is stored as DATE, which drops the time of day' in warning
+
+
+@pytest.mark.parametrize(("type", "effect"), [("DATE", "time of day"), ("TIMESTAMP", "time zone")])
+@pytest.mark.parametrize(
+    ("sql", "warns"),
+    [
+        ("UPDATE t SET d = (SELECT v FROM payload p WHERE p.id = t.id)", True),
+        ("UPDATE t SET d = CASE WHEN id = 1 THEN :v END WHERE id = :id", True),
+        ("INSERT INTO t SELECT id + 10, max(v) FROM payload GROUP BY id", True),
+        ("INSERT INTO t SELECT id, w FROM (SELECT id, v AS w FROM payload)", True),
+        ("INSERT INTO t WITH p AS (SELECT * FROM payload) SELECT * FROM p", True),
+        ("INSERT INTO t VALUES (0, NULL), (:id, :v)", True),
+        ("INSERT INTO t SELECT id, max(v)::DATE FROM payload GROUP BY id", False),
+        ("INSERT INTO t SELECT id, CAST(v AS DATE) AS v FROM payload", False),
+        ("INSERT INTO t SELECT id, current_date FROM payload WHERE v > (SELECT now())", False),
+        ("INSERT INTO t (id) SELECT max(id) FROM payload GROUP BY v", False),
+        ("UPDATE t SET d = d + 1 WHERE d < :v", False),
+        ("UPDATE t SET id = :id WHERE d < :v", False),
+    ],
+)
+def test_times_that_cannot_be_followed_get_a_warning(sql, warns, type, effect):
+    table = pd.DataFrame({"id": [1], "v": [FINE.floor("s")]})
+    types = {"t": {"id": "INTEGER", "d": type}}
+    text = " ".join(losses(Arguments(table, table), sql, Database(engine="duckdb"), types))
+    assert f'"v" may be stored as {type}, which drops the {effect}' in text if warns else not text
+
+
+@pytest.mark.integration
+def test_an_insert_inside_with_is_checked(stack, url):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    sql = "WITH i AS (INSERT INTO @ SELECT v FROM payload RETURNING v) SELECT count(*) FROM i"
+    live = desk.start(sql, setup=f"CREATE TABLE {desk.table} (v DATE)")
+    call(live, payload=pd.DataFrame({"v": [pd.Timestamp("2024-07-01 15:30")]}))
+    assert any("drops the time of day" in line.text for line in live.logs())
 
 
 @pytest.mark.integration

@@ -14,7 +14,7 @@ from typing import Any
 from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
-from vgd_kernel.features.sql.statements import inserted_names, scalar, words_of
+from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
 
 CHECKED_ROWS = 20_000
 
@@ -61,6 +61,14 @@ _CONVERSION = (
 )
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
+_OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
+_OWN_TIME = rf"{_OWN_DAY}|(as|::) timestamp\b|\btime ?zone\b"
+_CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
+_INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
+_UNCHECKED = (
+    'Column "{}" may be stored as {}, which {}. If the SQL is meant to do this, CAST the stored '
+    "value to that type."
+)
 
 
 def losses(
@@ -76,7 +84,9 @@ def losses(
     inputs = read if database.table else [*filter(is_table, read), values]
     sources = list(map(columns_of, inputs))
     columns = ChainMap(*sources)
-    inserted = inserted_names(sql, database.dialect, tables, list(sources[0]))
+    marked = _with_names(sql, database.dialect, list(sources[-1])) if "?" in words else sql
+    inserted = list(inserted_names(marked, database.dialect, tables, list(sources[0])))
+    yield from _unchecked_times(inserted, columns, marked, database.dialect)
     has_zones = database.dialect in ("duckdb", "postgresql")
     bound = {x for x in sources[-1] if "?" in words or re.search(rf'(?i):"?{re.escape(x)}\b', sql)}
     for name in sorted(bound) if has_zones and not SETS_ZONE.search(database.setup) else ():
@@ -117,6 +127,36 @@ def losses(
             effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
+
+
+def _with_names(sql: str, dialect: str, names: list[str]) -> str:
+    """Return the SQL with each ``?`` replaced by the name of its value, if their numbers agree."""
+    tokens, marks = tokens_of(sql, dialect), (':"{}"'.format(x.replace('"', '""')) for x in names)
+    if tokens.count("?") != len(names):
+        return sql
+    return "".join(f" {next(marks)} " if word == "?" else word for word in tokens)
+
+
+def _unchecked_times(
+    inserted: list[tuple[str, str]], columns: Mapping[str, Any], sql: str, dialect: str
+) -> Iterator[str]:
+    """Warn of times and zones that may reach a narrower column through an expression or query."""
+    for source, type in inserted:
+        if source in columns or not TEMPORAL.match(type) or _CONSTANT.match(source):
+            continue
+        if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
+            continue
+        words, names = words_of(sql, dialect), columns.keys() & words_of(source, dialect)
+        if not names and (source in ("", "?") or _INDIRECT.search(" ".join(words))):
+            names = {x for x in columns if x in words or "*" in words or "?" in words}
+            names -= {name for name, target in inserted if target}
+        for name in sorted(names):
+            texts = filter(_CLOCK.search, map(str, _cells(columns[name], type)))
+            effects = {
+                x.split(".")[0] for text in texts for x in _time_effects(text, type, dialect)
+            }
+            for effect in sorted(x for x in effects if x.startswith("drops the time")):
+                yield _UNCHECKED.format(name, type, effect)
 
 
 def _cells(column: Any, type: str) -> Iterator[Any]:

@@ -452,6 +452,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
     inputs = InputTables(ctx, names) if (names := node.table_names()) else None
     has_failed, warned, types, schema = False, set[str](), dict[str, Any](), 0
     inserts = node.table or re.search(r"(?i)insert|into|update", node.query)
+    is_uncounted = re.search(r"(?i)\(\s*(insert|update|merge)\s", node.query)  # inside WITH
     is_checked, in_order = asyncio.Event(), asyncio.Lock()
     # a connection's thread inherits the directory, for files that a query names
     paths = list(quoted_paths(f"{node.setup}\n{node.query}"))
@@ -502,7 +503,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             attempts.add_warnings([_LAST_PART])
             results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
         compared = [pair for each in values[:1] for pair in suspects(each, sql, database)]
-        has_stored = inserts and any(each.changed for each in results)
+        has_stored = is_uncounted or (inserts and any(each.changed for each in results))
         if not (compared or has_stored):
             return results
         if not types or schema != results[-1].schema or (node.table and node.if_exists != "append"):
