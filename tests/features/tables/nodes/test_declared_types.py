@@ -441,6 +441,13 @@ def test_int96_timestamps_that_would_wrap_are_not_scanned(tmp_path):
         scan_parquet(files, Options(), tmp_path)
 
 
+def test_a_column_that_cannot_be_a_partition_key_is_named():
+    rows = pd.DataFrame({"shop": ["a"], "at": [datetime.time(9)], "n": [1]})
+    style = Style(partition_by=("shop", "at"))
+    with pytest.raises(FlowError, match='"at" has values that cannot name a folder'):
+        write_partitions([rows], "o", style, LocalPublishing(), Options())
+
+
 def test_a_partition_key_that_spells_an_empty_cell_gets_a_warning():
     rows = pd.DataFrame({"key": ["__HIVE_DEFAULT_PARTITION__", "a", None], "n": [1, 2, 3]})
     style = Style(partition_by=("key",))

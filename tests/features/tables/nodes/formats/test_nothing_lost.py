@@ -50,12 +50,34 @@ def through(frame: pd.DataFrame, path: Path) -> pd.DataFrame:
         ("Total,,620", False, ""),
         ("Total,,620\nin thousands,,", False, ""),
         ("\nin thousands,,", False, ""),
+        ("\nPrinted by: Ann,,", False, ""),
+        ("Total,,620\n\nConfidential,,", False, ""),
+        (",,\nCork,,", False, "Skipped below"),
+        (",,\nMaria de la Cruz,,", False, "Skipped below"),
+        (",,\nAcme,,", True, "Skipped as empty"),
+        (",,\n,,5", True, "Skipped as empty"),
     ],
 )
 def test_a_last_row_goes_quietly_only_when_certain(last: str, is_kept: bool, warning: str) -> None:
     reading = read(f"company,country,revenue\nAcme,UK,380\nBolt,UK,240\n{last}\n")
     assert len(reading.frame) == 2 + is_kept
     assert [warning in text for text in reading.warnings] == [True] * bool(warning)
+
+
+@pytest.mark.parametrize("before", [2, 40_000])
+@pytest.mark.parametrize("after", [1, 98, 99, 100])
+def test_codes_below_an_empty_row_are_data(before: int, after: int) -> None:
+    rows = [*(f"S{n},{n}" for n in range(before)), ",", *(f"N{n}," for n in range(after))]
+    reading = read("\n".join(["shop,units", *rows, ""]))
+    assert len(reading.frame) == before + after
+    assert ["Skipped as empty" in text for text in reading.warnings] == [True]
+
+
+def test_the_type_day_gives_each_row_its_local_day() -> None:
+    times = ["2024-01-01T00:30:00+01:00", "2024-01-01T09:00:00Z", "2024-01-01T23:30:00-05:00"]
+    reading = read("\n".join(["at", *times]), types={"at": "day"})
+    assert reading.frame["at"].tolist() == [datetime.date(2024, 1, 1)] * 3
+    assert ["has times of day" in text for text in reading.warnings] == [True]
 
 
 @pytest.mark.parametrize(

@@ -577,7 +577,9 @@ def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
         values = pa.chunked_array([pa.array(read_durations(texts.to_pandas()))])
         rule = Rule("duration")
     elif kind == "date":
-        values, rule = read_dates(texts, options.date_order, is_forced=is_forced)
+        values, rule = read_dates(
+            texts, options.date_order, is_forced=is_forced, is_local=forced == "day"
+        )
     else:
         values, rule = _booleans(texts, is_forced=is_forced)
     if values is None:

@@ -70,13 +70,16 @@ def looks_like_date(text: str) -> bool:
     return bool(_ROUGHLY.match(text)) and bool(_format_of(re.sub(_ORDINAL, r"\1", text), "dmy"))
 
 
-def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, Rule]:
+def read_dates(
+    texts: Any, order: DateOrder, *, is_forced: bool, is_local: bool = False
+) -> tuple[Any, Rule]:
     """Parse a column as dates, preserving local times; invalid cells become null.
 
     Args:
         texts: The trimmed cells.
         order: The day and month order; if empty, the one that fits all cells.
         is_forced: The user set the type to date, so ``20240131`` is accepted.
+        is_local: Offsets that fit no single time zone are dropped, not converted to UTC.
 
     Returns:
         The values, or None if several orders fit (`Rule.doubt`), and the parsing rule.
@@ -114,6 +117,8 @@ def read_dates(texts: Any, order: DateOrder, *, is_forced: bool) -> tuple[Any, R
     rule = Rule("date", steps, formats=used, order=first if has_order else "", caveat=caveat)
     if dates.dt.tz is not None and (zone := zone_of(dates, local_times(cells, dates))):
         dates = dates.dt.tz_convert(zone)
+    elif dates.dt.tz is not None and is_local:
+        dates = local_times(cells, dates)
     elif dates.dt.tz is not None:
         rule.caveat = MIXED_ZONES
     return pa.array(dates).take(pc.index_in(texts, value_set=distinct)), rule

@@ -114,7 +114,9 @@ def read_file(source: Source, options: Options) -> Reading:
         else:
             footer_rows = int(reading.guesses["footerRows"]) - 1
             skipped = [text for text in reading.warnings if text.startswith("Skipped below")]
-            reading = read_file(source, replace(options, footer_rows=footer_rows))
+            reading = read_file(
+                source, replace(options, footer_rows=footer_rows, is_footer_guessed=True)
+            )
             reading.warnings += skipped
             if format in ("csv", "excel") and not footer_rows:
                 _warn_of_subtotals(cells, typed, reading)

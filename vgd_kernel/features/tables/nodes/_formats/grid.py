@@ -128,7 +128,7 @@ def _empty_records(rows: Sequence[Row], header: Header) -> list[int]:
 
 def warn_of_empty_rows(numbers: list[int], options: Options, reading: Reading) -> None:
     """Report that rows were skipped which may be data."""
-    if numbers and options.footer_rows is None:
+    if numbers and (options.footer_rows is None or options.is_footer_guessed):
         reading.warnings.append(
             f"Skipped as empty: {row_numbers(numbers[:_NAMED_ROWS], len(numbers))}. Turn on "
             f'{KEEP_TYPES} to keep empty rows. To confirm this instead, set "Footer rows" to the '

@@ -394,18 +394,34 @@ def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
     if _is_summary(row) and places[1:]:
         before = next(each for each in reversed(rows[:-1]) if filled(each))
         is_second = _is_summary(before) and is_plain_label(first)
-        return "maybe note" if is_second or (_is_apart(rows) and not values) else "maybe total"
+        return "maybe note" if is_second or (_divider(rows) and not values) else "maybe total"
     if len(places) == 1 and not (is_value(row[places[0]]) or first.lower() in ("true", "false")):
-        if _is_apart(rows) or (len(row) == 1 and (_MARKUP.match(first) or _NOTE.match(first))):
+        is_marked, divider = _MARKUP.match(first) or _NOTE.match(first), _divider(rows)
+        if divider == "gap" and not is_marked:
+            return _after_gap(first, places[0], body)
+        if divider or (len(row) == 1 and is_marked):
             return "note"
         if _NOTE.match(first) or is_plain_label(first) or (places[0] in values and " " in first):
             return "maybe note"
         return "maybe data" if len(first.split()) >= SENTENCE_WORDS else "data"
     if is_comment(row) and len(row) != width:
-        return "note" if _is_apart(rows) else "maybe note"
+        return "note" if _divider(rows) else "maybe note"
     usual = [at for at, n in Counter(at for each in body for at in filled(each)).items() if n > 1]
     is_unlabelled = places[0] > min(usual, default=places[0]) and set(places) <= values
     return "maybe total" if is_unlabelled else "data"
+
+
+def _after_gap(text: str, at: int, body: Sequence[Row]) -> _Verdict:
+    """Classify a lone cell below a blank row by how much it resembles its column."""
+    cells = [text_of(row[at]).strip() for row in body if at in filled(row) and filled(row)[1:]]
+    own, *shapes = (re.sub(r"\d+", "0", re.sub("[A-Z]", "A", cell)) for cell in (text, *cells))
+    if own in shapes:  # a known value, or a code such as N12 below S7
+        return "data"
+    words = len(text.split())
+    longest = max([SENTENCE_WORDS - 1, *(len(cell.split()) for cell in cells)])
+    starts = {(cell[0].islower(), cell[0].isalpha()) for cell in cells}
+    is_alike = words <= longest and (text[0].islower(), text[0].isalpha()) in starts
+    return "maybe note" if words == 1 or (is_alike and ": " not in text) else "note"
 
 
 def is_plain_label(label: str) -> bool:
@@ -420,15 +436,18 @@ def _is_summary(row: Row) -> bool:
     return bool(re.match(TOTAL, label) or re.match(MEAN, label)) and all(map(is_value, others))
 
 
-def _is_apart(rows: Sequence[Row]) -> bool:
-    """Return whether a total, or the only blank row, separates the last row from the data."""
+def _divider(rows: Sequence[Row]) -> Literal["total", "gap", ""]:
+    """Return what separates the last row from the data: a total, or the only blank row."""
     for at in range(len(rows) - 2, -1, -1):
         if places := filled(rows[at]):
             if is_plain_label(text_of(rows[at][places[0]]).strip()):
-                return True
+                return "total"
             if places[1:] and not is_comment(rows[at]):
-                return False
+                return ""
         else:
             sizes = "".join(str(min(len(filled(row)), 2)) for row in rows[:at])
-            return not re.search("20+2+0+2|^20+2$", sizes)  # else gaps are usual in this table
-    return False
+            if re.search("20+2+0+2|^20+2$", sizes):  # gaps are usual in this table
+                return ""
+            above = [row for row in rows[:at] if filled(row)][-1:]
+            return "total" if any(map(_is_summary, above)) else "gap"
+    return ""

@@ -44,6 +44,7 @@ class Options:
         date_order: The field order in a date that does not begin with four digits.
         header_row: The 1-based number of the first header row; 0 for no header.
         footer_rows: The number of nonempty rows to skip at the end.
+        is_footer_guessed: The reader chose that number, so it confirms nothing.
         sheet: Sheet of a workbook, table of a database, or key of a JSON object; ``*`` for all
             sheets.
         types: By column, a `ColumnType` or a decimal type; see `digits_of`.
@@ -66,6 +67,7 @@ class Options:
     header_row: int | None = None
     header_rows: int | None = None
     footer_rows: int | None = None
+    is_footer_guessed: bool = False
     sheet: str = ""
     types: Mapping[str, str] = field(default_factory=dict)
     keeps_types: bool = False

@@ -157,11 +157,15 @@ def _partitions(
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
-        if len(keys) == frame.shape[1] or any(
-            frame[key].dtype.kind == "O" and kinds.get(key) == "other" for key in keys
-        ):
-            text = "Partition by columns with simple values, and leave at least one for the files."
+        if len(keys) == frame.shape[1]:
+            text = "All columns are partition columns. Leave at least one for the files."
             raise TableError(text, field="partitionBy")
+        for key in keys:
+            if frame[key].dtype.kind == "O" and kinds.get(key) == "other":
+                text = f"Column {quoted(key)} has values that cannot name a folder."
+                raise TableError(
+                    f"{text} Partition by text, numbers or dates.", field="partitionBy"
+                )
         names = {key: frame[key].dtype.name.lower().removesuffix("[pyarrow]") for key in kinds}
         kinds |= {x: own for x, own in names.items() if re.match(r"\D+(8|16|32)$|decimal", own)}
         kinds |= {x: "ordered categories" for x in keys if declared_order(frame[x].dtype)}
