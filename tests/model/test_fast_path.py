@@ -216,6 +216,10 @@ def test_parts_that_may_be_undefined_matter_only_to_nodes_that_read_them():
         (setting("payload.rows.watts"), "msg.n = msg.a.length; return msg", []),
         (setting("payload.watts * 2"), "msg.n = Object.keys(msg.b).length; return msg", []),
         ({"type": "link call"}, "msg.payload = Object.keys(msg); return msg", ["t2"]),
+        ({"type": "http in"}, "msg.payload = JSON.stringify(msg); return msg", ["t2"]),
+        ({"type": "http in"}, "msg.payload = Object.keys(msg.res); return msg", ["t2"]),
+        ({"type": "http in"}, "msg.payload = JSON.stringify(msg.payload); return msg", []),
+        ({"type": "delay"}, "msg.payload = JSON.stringify(msg); return msg", []),
     ],
 )
 def test_a_core_node_before_a_function_can_differ_too(node, code, expected):

@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError, ThrownError
+from vgd_kernel.model.js.values import in_order, to_number
 from vgd_kernel.model.values import typed_inputs
 from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.testing import FakeContext
@@ -124,10 +125,26 @@ def test_json_is_read_as_the_standard_library_reads_it(text: str) -> None:
     def refuse(name: str) -> None:
         raise ValueError(name)
 
+    def integer(digits: str) -> float:
+        return -0.0 if digits == "-0" else int(digits)
+
     try:
-        expected = json.loads(text, parse_constant=refuse)
+        expected = json.loads(text, parse_int=integer, parse_constant=refuse)
     except ValueError:
         with pytest.raises(ThrownError):
             parse_json(text)
     else:
         assert repr(parse_json(text)) == repr(expected)
+
+
+def test_negative_zero_keeps_its_sign():
+    assert (
+        repr(parse_json('[-0, 0, {"a": -0}, "x-0,", 1e-0]'))
+        == "[-0.0, 0, {'a': -0.0}, 'x-0,', 1.0]"
+    )
+    assert repr([parse_json("-0"), to_number("-0"), to_number("0")]) == "[-0.0, -0.0, 0]"
+
+
+def test_the_last_array_index_is_below_two_to_the_32():
+    keys = ["b", "4294967295", "4294967294"]
+    assert list(in_order(dict.fromkeys(keys))) == ["4294967294", "b", "4294967295"]

@@ -45,6 +45,7 @@ ID = 1234567890123456789
         ({"t": "istype", "v": "undefined", "vt": "undefined"}, [UNDEFINED], [None, 0]),
         ({"t": "istype", "v": "null", "vt": "null"}, [None], [UNDEFINED, 0]),
         ({"t": "hask", "v": "k"}, [{"k": None}], [{"j": 1}, None, 5]),
+        ({"t": "hask", "v": "01", "vt": "str"}, [{"01": 1}], [[1, 2], "ab"]),
         ({"t": "jsonata_exp", "v": "payload > 3", "vt": "jsonata"}, [4], [2]),
         ({"t": "eq", "v": "limit", "vt": "msg"}, [7], [8]),
     ],

@@ -63,6 +63,16 @@ _LISTS_KEYS = Difference(
     "lists the keys of what may be a JSONata result or a linked message",
     "the keys `sequence` and `_event` are missing",
 )
+_PRINTS_REQUEST = Difference(
+    "prints or lists what may be an HTTP request or response", "they lack the fields of Node.js"
+)
+_WITHOUT_SHARING = frozenset({
+    _CONVERTED, _INTERPRETED, _LEAVES_HOLES, _LISTS_KEYS, _PRINTS_REQUEST, _WITHOUT_PARTS,
+})  # fmt: skip
+_SEES_REQUEST = re.compile(
+    r"\b(?:stringify|inspect)\(\s*msg\s*[,)]"
+    r"|\b(?:stringify|inspect|keys|values|entries)\(\s*msg\.re[qs]\s*[,)]"
+)
 _ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*\bin\b")
 _SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
 _EMULATED = "it runs in an emulation, where that may give another result"
@@ -187,6 +197,8 @@ def _core_differences(entries: Collection[Entry]) -> Iterator[tuple[str, Differe
         sees_event = kinds & {"link call", "link out"} and _SEES_EVENT.search(code)
         if sees_event or (has_jsonata and _ENUMERATES.search(code)):
             yield id, _LISTS_KEYS
+        if "http in" in kinds and _SEES_REQUEST.search(code):
+            yield id, _PRINTS_REQUEST
 
 
 def _sharing_of(places: Objects) -> Difference:
@@ -290,11 +302,7 @@ def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference])
     """Return the nodes whose messages may have objects that another node has kept."""
     tabs = _connected_tabs(entries)
     groups = {str(entry["id"]): tabs.find(str(entry.get("z"))) for entry in entries}
-    unproven = {
-        groups[id]
-        for id, each in inexact.items()
-        if each not in (_CONVERTED, _INTERPRETED, _LEAVES_HOLES, _LISTS_KEYS, _WITHOUT_PARTS)
-    }
+    unproven = {groups[id] for id, each in inexact.items() if each not in _WITHOUT_SHARING}
     unproven &= {groups[str(entry["id"])] for entry in entries if may_keep_objects(entry)}
     return {id for id, group in groups.items() if group in unproven}
 

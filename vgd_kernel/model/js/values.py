@@ -106,7 +106,8 @@ def to_number(value: Any) -> int | float:
     if not text:
         return 0
     if _NUMBER.match(text):
-        return whole(float(text))
+        number = float(text)
+        return number if number == 0 and text[0] == "-" else whole(number)  # int has no -0
     if _RADIX.match(text):
         return int(text, 0)
     return {"Infinity": math.inf, "+Infinity": math.inf, "-Infinity": -math.inf}.get(text, math.nan)
@@ -423,7 +424,7 @@ def in_order(value: Mapping[Any, Any]) -> Mapping[Any, Any]:
     """
     if type(value) is ErrorValue:
         value = value.listed()
-    indices = [key for key in value if type(key) is str and key.isdecimal() and _is_index(key)]
+    indices = [key for key in value if type(key) is str and is_index(key)]
     if not indices:
         return value
     others = value.keys() - set(indices)
@@ -431,5 +432,7 @@ def in_order(value: Mapping[Any, Any]) -> Mapping[Any, Any]:
     return {key: value[key] for key in keys}
 
 
-def _is_index(key: str) -> bool:
-    return key == "0" or (key[0] != "0" and len(key) <= _DIGITS and key.isascii())
+def is_index(key: str) -> bool:
+    """Return whether a key is an array index: a plain whole number below 2**32 - 1."""
+    is_number = key.isdecimal() and len(key) <= _DIGITS
+    return is_number and int(key) < 2**32 - 1 and str(int(key)) == key

@@ -41,6 +41,9 @@ Target = Literal["msg", "flow", "global"]
 _decode = msgspec.json.Decoder().decode
 """Ten times as fast as the standard library, and the same where it gives a value."""
 
+_NEGATIVE_ZERO = re.compile(r"-0(?=[\s,\]}]|$)")
+"""Both parsers read this as the integer 0, which has no sign."""
+
 _STORE = re.compile(r"#:\((\S+?)\)::(.*)\Z", re.DOTALL)
 _TRUE = re.compile(r"true\Z", re.IGNORECASE)
 _ENV_WHOLE = re.compile(r"\$\{([^}]+)\}\Z")
@@ -79,14 +82,19 @@ def parse_json(text: str) -> Any:
         ThrownError: Not JSON; says where, in V8's words.
     """
     try:
-        return _decode(text)
+        if not _NEGATIVE_ZERO.search(text):
+            return _decode(text)
     except (msgspec.MsgspecError, UnicodeEncodeError, RecursionError):
         pass  # invalid JSON, or a value that msgspec does not support
     try:
-        return json.loads(text, parse_constant=_refuse)
+        return json.loads(text, parse_int=_integer, parse_constant=_refuse)
     except (ValueError, RecursionError):
         advice = "expected valid JSON. Fix the value."
         raise ThrownError(json_error(text), kind="SyntaxError", advice=advice) from None
+
+
+def _integer(digits: str) -> float:
+    return -0.0 if digits == "-0" else int(digits)
 
 
 def _refuse(name: str) -> NoReturn:

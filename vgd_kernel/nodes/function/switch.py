@@ -27,9 +27,10 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import AnyChoice, Item, Text, check_input, checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.kinds import ErrorValue
+from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue
 from vgd_kernel.model.js.regex import compile_regex
 from vgd_kernel.model.js.values import (
+    is_index,
     is_number,
     less,
     loose_equal,
@@ -374,9 +375,11 @@ def _has_key(value: Any, key: Any) -> bool:
     name = to_text(key)
     if isinstance(value, Mapping):
         return name in value
+    if isinstance(value, ArrayValue):
+        return name == "length" or name in value.properties()
     if isinstance(value, (str, list, bytes)):
         own_length = name == "length" and not isinstance(value, bytes)
-        return own_length or (name.isdecimal() and int(name) < len(value))
+        return own_length or (is_index(name) and int(name) < len(value))
     return False
 
 
