@@ -113,8 +113,8 @@ class Watched:
         await self.idle()
         return list(self.messages)
 
-    async def deploy(self, entries):
-        await self.run.deploy(document(entries), "nodes")
+    async def deploy(self, entries, kind="nodes"):
+        await self.run.deploy(document(entries), kind)
         await self.idle()
 
 

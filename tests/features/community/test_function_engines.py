@@ -20,11 +20,14 @@ from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
 from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.contexts.sqlite_store import SqliteStore
 from vgd_kernel.services.inspection.run_requests import context_questions
+from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.services.network.http_server import FlowHttpServer
 
 pytestmark = pytest.mark.integration
 
@@ -892,6 +895,59 @@ async def test_a_full_deploy_returns_a_tab_to_python_with_its_context(make_palet
 
 
 @pytest.mark.asyncio
+@pytest.mark.parametrize("scope", ["flow", "global"])
+@pytest.mark.parametrize(
+    "value",
+    ["{w: 2, get n() { return this.w }}", "new (class { w = 2; get n() { return this.w } })()"],
+)
+async def test_a_full_deploy_leaves_live_values_in_the_runtime(make_palette, scope, value):
+    code = f"const a = {scope}.get('a'); a.w++; return {{payload: +a.n}}"
+    setup = FUNCTION | {"func": f"{scope}.set('a', {value}); return msg"}
+    async with make_palette().run([setup]) as flow:
+        await flow.ask("f")
+        await flow.deploy([FUNCTION | {"id": "g", "func": code}], "full")
+        assert [(await flow.ask("g"))[0]["payload"] for _ in range(2)] == [3, 4]
+        assert flow.log == []
+
+
+@pytest.mark.asyncio
+async def test_the_colors_of_a_notebook_stay_out_of_error_messages(make_palette, monkeypatch):
+    monkeypatch.setenv("FORCE_COLOR", "1")
+    code = "try { assert.deepStrictEqual([1], [2]) } catch (e) { return {payload: e.message} }"
+    node = FUNCTION | {"func": code, "libs": [{"var": "assert", "module": "assert"}]}
+    async with make_palette().run([node]) as flow:
+        assert "+ actual - expected" in (await flow.ask("f"))[0]["payload"]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("stored", "key", "count"), [("m1", "m1", 1), (3, "0", 0), (3, "3", 1)])
+async def test_has_key_sees_the_names_and_holes_of_an_array(make_palette, stored, key, count):
+    code = "const a = []; a[msg.payload] = 5; msg.payload = a; return msg"
+    rules = [{"t": "hask", "v": key, "vt": "str"}, {"t": "else"}]
+    switch = {"id": "s", "type": "switch", "property": "payload", "rules": rules, "outputs": 2}
+    miss = {"id": "m", "type": "change", "rules": [{"t": "delete", "p": "payload"}]}
+    entries = [
+        FUNCTION | {"func": code, "wires": [["s"]]},
+        switch | {"wires": [["out"], ["m"]]},
+        miss | {"wires": [["out"]]},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert sum("payload" in msg for msg in await flow.ask("f", stored)) == count
+
+
+@pytest.mark.asyncio
+async def test_a_route_that_moves_to_python_is_not_taken_by_another_flow(make_palette):
+    route = {"id": "h", "type": "http in", "method": "get", "url": "/a", "wires": [["f"]]}
+    server = FlowHttpServer(NetworkSettings(http_port=free_port()))
+    entries = [route, in_runtime("f", "return msg", "out")]
+    async with make_palette().run(entries, services={HttpServer: server}) as flow:
+        await flow.ask("f")
+        await flow.deploy([route, FUNCTION | {"func": "return msg"}], "full")
+        assert not flow.run.engines()
+        assert flow.log == []
+
+
+@pytest.mark.asyncio
 async def test_a_move_to_python_names_the_keys_that_become_plain_data(make_palette):
     code = """const [linked, date] = [{}, new Date()];
       Object.entries({
@@ -902,8 +958,7 @@ async def test_a_move_to_python_names_the_keys_that_become_plain_data(make_palet
       return msg"""
     async with make_palette().run([FUNCTION | {"func": code}]) as flow:
         await flow.ask("f")
-        await flow.deploy([FUNCTION | {"func": "return msg"}])
-        await flow.run.deploy(flow.run._components.plan.document, "full")
+        await flow.deploy([{"id": "c", "type": "change", "rules": []}])
         (warning,) = flow.log
     assert re.findall(r"'(\w+)'", warning) == [*"abcd", "derived", "getter", "instance", "url"]
 

@@ -57,6 +57,11 @@ def _owners(plan: Plan, ids: Iterable[str]) -> set[str]:
     return owners | {GLOBAL for node in nodes if uses_global(node.entry, in_subflow=False)}
 
 
+def _owner_of(key: tuple[str, str, Any]) -> str:
+    """Return the tab or subflow instance of a context key, or `GLOBAL`."""
+    return key[1].rpartition(":")[2]
+
+
 class Hosts:
     """Creates the host when its first node starts; implements `RunView`.
 
@@ -92,7 +97,12 @@ class Hosts:
             holding = {
                 id for id, n in nodes if n.target and is_holding(n.plan) and id not in stopped
             }
-            stateful = set() if is_full else holding | _functions(plan, hosted)
+            if self._components.plan.has_guests:
+                stateful = set()
+            elif is_full:
+                stateful = self._with_live_context(plan)
+            else:
+                stateful = (holding | _functions(plan, hosted)) & hosted
             promises = Guarantees(
                 is_confined=self._is_confined(plan),
                 keeps_state=self._components.shared_state.persister is not None,
@@ -101,10 +111,26 @@ class Hosts:
                 guards_code=not self._services.get(FlowLimits, FlowLimits()).code_files,
                 has_virtual_time=not isinstance(self._components.clock, LoopClock),
                 in_python=frozenset(holding - hosted),
-                in_node_red=frozenset() if self._components.plan.has_guests else hosted & stateful,
+                in_node_red=frozenset(stateful),
             )
             self._placed = plan, choose_engines(plan, promises, self._services)
         return self._placed[1]
+
+    def _with_live_context(self, plan: Plan) -> set[str]:
+        """Return the functions of hosted tabs whose contexts have more than plain data."""
+        hosted, tabs = self.islands.hosted, self.islands.reasons
+        keys = altered_keys(self._components.contexts, to_python=True) if hosted else ()
+        owners = set(map(_owner_of, keys))
+        return {
+            id
+            for id in _functions(plan, plan.nodes if owners else ())
+            if (id in hosted or plan.nodes[id].container in tabs) and owners & _owners(plan, [id])
+        }
+
+    def _describe_altered(self, owners: set[str], *, to_python: bool) -> str:
+        contexts = self._components.contexts
+        keys = altered_keys(contexts, to_python=to_python)
+        return contexts.describe_keys(key for key in keys if _owner_of(key) in owners)
 
     def place(self, starting: Iterable[RunningNode]) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
@@ -139,10 +165,10 @@ class Hosts:
         for tab in sorted(returning):
             self.log("info", engine_note(tab, tabs.get(tab, ("",))[0], None))
         owners = returning | _owners(plan, before.hosted - self.islands.hosted)
-        if returning and (keys := altered_keys(contexts, owners, to_python=True)):
+        if returning and (keys := self._describe_altered(owners, to_python=True)):
             text = "Their methods, getters, prototypes and links are lost. Set them again."
             self.log("warn", f"The context values {keys} move to Python as plain data. {text}")
-        if entering and (keys := altered_keys(contexts, _owners(plan, entering), to_python=False)):
+        if entering and (keys := self._describe_altered(_owners(plan, entering), to_python=False)):
             text = "In Node-RED's runtime each gets its own copy. Link them again if that matters."
             self.log("warn", f"The context values {keys} share an object. {text}")
         for key in export_values(contexts, _owners(plan, _functions(plan, entering))):
@@ -385,6 +411,9 @@ class Hosts:
     def folder(self) -> FlowFolder:
         folder: FlowFolder = self._components.services.get(FlowFolder, NO_FOLDER)
         return folder
+
+    def identity(self) -> object:
+        return self._components.contexts.store("global", "", "")
 
     def services(self) -> Mapping[type, Any]:
         return self._components.services

@@ -348,7 +348,7 @@ class Deployer:
         if names := ", ".join(str(node) for node in moved if _MOVE_MATTERS.match(node.type)):
             text = (
                 "Connections close, On Start runs, and timers, variables, previous values and "
-                "context.x are lost"
+                "properties assigned to `context` are lost"
             )
             text = f"Unmodified nodes change their engine and restart: {names}. {text}."
             self._components.reports.log(None, "warn", text)

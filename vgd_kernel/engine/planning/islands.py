@@ -151,7 +151,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
 
     islands = find_islands(plan, guarantees, reason)
     if earlier := guarantees.in_node_red - islands.hosted:
-        why = "It stays there until the next Full deploy, so that its nodes keep their state."
+        why = "It stays there to keep its state, until a Full deploy finds only plain data in it."
         islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
     warnings = losses(inexact.keys() - islands.hosted)
     advice = obstacle or "Node-RED's runtime cannot run graph steps, or use the replicated store."

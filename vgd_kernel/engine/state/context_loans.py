@@ -178,8 +178,8 @@ def export_values(contexts: Contexts, owners: Container[str]) -> Iterator[Any]:
                     yield from [key] * is_lost
 
 
-def altered_keys(contexts: Contexts, owners: Container[str], *, to_python: bool) -> str:
-    """Name the keys of some tabs whose values are not the same on the other engine."""
+def altered_keys(contexts: Contexts, *, to_python: bool) -> set[tuple[str, ScopeId, Any]]:
+    """Return the keys whose values are not the same on the other engine."""
     if to_python:
         contexts.update()
     values = {
@@ -188,13 +188,11 @@ def altered_keys(contexts: Contexts, owners: Container[str], *, to_python: bool)
         for scope in tuple(store.last_known)
         for key, value in store.record(scope).items()
     }
-    if to_python:
-        sharing = contexts.states.get(RUN, {}).get("sharing", ())
-        keys = contexts.inexact | {(name, scope, key) for _, name, scope, key, _ in sharing}
-        keys = {key for key, each in values.items() if key in keys or has_live_object(each, set())}
-    else:
-        keys = linked_keys(values, sys.maxsize)
-    return contexts.describe_keys(key for key in keys if key[1].rpartition(":")[2] in owners)
+    if not to_python:
+        return linked_keys(values, sys.maxsize)
+    sharing = contexts.states.get(RUN, {}).get("sharing", ())
+    keys = contexts.inexact | {(name, scope, key) for _, name, scope, key, _ in sharing}
+    return {key for key, each in values.items() if key in keys or has_live_object(each, set())}
 
 
 def _value(store: NamedStore, scope: ScopeId, key: Any) -> Any:

@@ -24,7 +24,7 @@ LOADING = 3
 class RuntimeDirectory:
     """A sidecar's resources. They outlive Node.js restarts, so the port stays open."""
 
-    def __init__(self, installation: Installation) -> None:
+    def __init__(self, installation: Installation, run: object) -> None:
         self._installation = installation
         self._folder = tempfile.TemporaryDirectory(prefix="vgd-node-", ignore_cleanup_errors=True)
         self._mark = Path(self._folder.name, "mark")
@@ -32,7 +32,7 @@ class RuntimeDirectory:
             name: private_address(self._folder.name, name) for name in ("web", "admin")
         }
         self._relays = {name: Relay(address) for name, address in self._addresses.items()}
-        self._routes = WebRoutes(self._relays["web"], self._relays["admin"])
+        self._routes = WebRoutes(self._relays["web"], self._relays["admin"], run)
         self.journal = Path(self._folder.name, "journal")
 
     def launch(self, environment: Mapping[str, str]) -> Launch:

@@ -213,7 +213,8 @@ class NodeRedSidecar:
 
     async def _supervise(self) -> None:
         """Keep a process running while there are hosted nodes."""
-        directory = self._runtime_dir = RuntimeDirectory(self._catalogue.installation)
+        directory = RuntimeDirectory(self._catalogue.installation, self._view.identity())
+        self._runtime_dir = directory
         self._claim_early()
         restarts = Restarts(STEADY_S)
         try:

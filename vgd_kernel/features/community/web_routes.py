@@ -39,9 +39,9 @@ class _Starting:
 class WebRoutes:
     """The routes served by Node.js. They stay registered and return 503 while it restarts."""
 
-    def __init__(self, web: Relay, admin: Relay) -> None:
-        """``web`` and ``admin`` relay to ``RED.httpNode`` and ``RED.httpAdmin``."""
-        self._web, self._admin = web, admin
+    def __init__(self, web: Relay, admin: Relay, run: object) -> None:
+        """``web`` and ``admin`` relay to ``RED.httpNode`` and ``RED.httpAdmin`` for a run."""
+        self._web, self._admin, self._run = web, admin, run
         self._releases: dict[tuple[str, str], Callable[[], None]] = {}
         self._next_start = asyncio.Event()
 
@@ -76,7 +76,7 @@ class WebRoutes:
         if kind == "app":
             return server.add_app(path, app)
         if kind != "admin":
-            route = HttpRoute(kind, path, lambda *_: None, logger.warning, run=self, app=app)
+            route = HttpRoute(kind, path, lambda *_: None, logger.warning, run=self._run, app=app)
             return server.add_route(route)
         if routes is None or identify is None or (root := routes.admin_root) is None:
             return lambda: None  # without an admin API, only forms reach these routes

@@ -152,6 +152,9 @@ class RunView(Protocol):
     def folder(self) -> FlowFolder:
         """Return the folder of the run."""
 
+    def identity(self) -> object:
+        """Return the object that identifies the run in an `HttpRoute`."""
+
     def services(self) -> Mapping[type, Any]:
         """Return the services of the run."""
 

@@ -67,7 +67,9 @@ class NodeJs:
         prefix = self.path.resolve().parent.parent
         has_headers = (prefix / "include" / "node" / "node.h").is_file()
         headers = {"npm_config_nodedir": str(prefix)} if has_headers else {}
-        return {**variables, **headers, "PATH": path}
+        # ipykernel sets FORCE_COLOR, which would put escape codes into the messages of errors
+        plain = {name: value for name, value in variables.items() if name != "FORCE_COLOR"}
+        return {**plain, **headers, "PATH": path}
 
 
 def find_nodejs(named: str = "", oldest: tuple[int, ...] = OLDEST) -> NodeJs:
