@@ -31,6 +31,7 @@ from vgd_kernel.features.sql.sqlite_times import (
     COLLATE,
     COLLATION,
     SPELLED,
+    STORED,
     Column,
     Rewriter,
     columns_in,
@@ -39,7 +40,12 @@ from vgd_kernel.features.sql.sqlite_times import (
 )
 from vgd_kernel.features.sql.statements import Statement, words_of
 from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, time_warnings, with_local_times
-from vgd_kernel.features.tables.stored_times import spelled_like, with_stored_time_format
+from vgd_kernel.features.tables.stored_times import (
+    spelled_like,
+    time_conflict,
+    with_checked_times,
+    with_stored_time_format,
+)
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
@@ -84,6 +90,7 @@ class SqliteDriver:
         """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
+        self._conflicts: set[str] = set()
         self._utc_rows: dict[tuple[Column, object], int] = {}  # the last rowid that was checked
         self._rewritten: dict[tuple[str, ...], tuple[str, Sequence[Any], set[str]]] = {}
 
@@ -111,10 +118,22 @@ class SqliteDriver:
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
         connection.create_scalar_function(SPELLED, lambda *x: spelled_like(*x), 2)
+        connection.create_scalar_function(STORED, lambda *x: self._stored(*x), 4)
         connection.create_collation(COLLATION, compare_times)
         connection.set_progress_handler(self._is_late, STEPS_PER_CHECK)
         if database.is_confined or database.read_only:
             connection.authorizer = self._authorize
+
+    def _stored(self, cell: Any, model: Any, name: Any, type: Any) -> Any:
+        cell = spelled_like(cell, model)
+        if warning := time_conflict(cell, model, quoted(name), type):
+            self._conflicts.add(warning)
+        return cell
+
+    def take_notices(self) -> set[str]:
+        """Return the warnings about the times that were stored since the last call."""
+        warnings, self._conflicts = self._conflicts, set()
+        return warnings
 
     def seal(self) -> None:
         self._set_query_only(True)
@@ -129,6 +148,7 @@ class SqliteDriver:
     def begin(self, *, only_reads: bool) -> None:
         """Begin a transaction. A writer takes its lock immediately, so it waits for others."""
         self._rewritten.clear()
+        self._conflicts.clear()
         is_reading = only_reads or self._database.read_only
         self._connection.execute("BEGIN" if is_reading else "BEGIN IMMEDIATE")
 
@@ -278,7 +298,16 @@ class SqliteDriver:
         except ValueError as error:
             raise SqlError(f"Could not append: {error}.") from None
         if not target.startswith("temp."):
-            insert = Rewriter(insert, columns_in(insert, self._connection)).rewritten(()) or insert
+            own = columns_in(insert, self._connection)
+            insert = Rewriter(insert, own).rewritten(()) or insert
+            types = {name.lower(): (type or "").upper() for name, type in stored}
+            rewritten = {x.name.lower() for x in own if x.time and TEMPORAL.match(x.type)}
+            others = {
+                at: (quoted(name), types.get(name.lower(), ""))
+                for at, name in enumerate(table.columns)
+                if name.lower() not in rewritten
+            }
+            rows = with_checked_times(rows, self._connection, target, others, warnings)
         self._connection.executemany(insert, rows)
         return warnings
 

@@ -17,6 +17,8 @@ from vgd_kernel.features.sql.statements import tokens_of, unquoted, words_of
 from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, stored_time
 
 COLLATION, SPELLED = "vgd_time", "vgd_spelled"
+STORED = "vgd_stored"
+"""The function that acts like `SPELLED`, and warns of mixed formats."""
 COLLATE = f" COLLATE {COLLATION}"
 
 _MIDNIGHT = "0000-00-00T00:00:00"
@@ -95,6 +97,10 @@ def columns_in(sql: str, connection: Any) -> list[Column]:
                 time = cell if spelling(cell) else "" if is_declared and cell is None else None
             columns.append(Column(schema, table, name, type, bool(hidden), time))
     return columns
+
+
+def _text(value: str) -> str:
+    return "'{}'".format(value.replace("'", "''"))
 
 
 class Rewriter:
@@ -269,9 +275,13 @@ class Rewriter:
         empty = DAY if "?" in words or "from" in words else ""  # a literal can start any spelling
         times = {x.name.lower(): x.time or empty * (x.type == "DATE") for x in own}
         times |= {x.name.lower(): "" for x in own if x.time is None or x.type in ("", "TEXT")}
+        endings = {
+            x.name.lower(): f", '{times[x.name.lower()]}', {_text(x.name)}, {_text(x.type)})"
+            for x in own
+        }
         for first, end in self._assignments():
-            if time := times.get(unquoted(words[first])):
-                self._wrap(first + 2, f"{SPELLED}(", end - 1, f", '{time}')")
+            if times.get(name := unquoted(words[first])):
+                self._wrap(first + 2, f"{STORED}(", end - 1, endings[name])
         start = self._find(at, "values", "select", "with", "default")
         if words[verb] != "into" or words[start] == "default":
             return
@@ -283,8 +293,7 @@ class Rewriter:
             end = min(self._find(start, "conflict") - 1, self._find(start, "returning"))
             end += words[end] not in ("on", "returning")
             items = (
-                f"{SPELLED}({quoted(x)}, '{times[x]}')" if x in spelled else quoted(x)
-                for x in names
+                f"{STORED}({quoted(x)}{endings[x]}" if x in spelled else quoted(x) for x in names
             )
             select = f") SELECT {', '.join(items)} FROM vgd_new WHERE true "  # noqa: S608 - quoted
             self._wrap(

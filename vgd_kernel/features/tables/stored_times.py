@@ -13,6 +13,14 @@ from typing import Any
 ISO_TIME = re.compile(r"(\d{4}-\d\d-\d\d)([T ]?)([\d:.]*)(Z|[+-][\d:]+|)")
 MIDNIGHT = "00:00:00.000000000"
 DAY = "0000-00-00"
+TIME_TYPE = re.compile(r"(?i)DATE|TIMESTAMP")
+OTHER_DATE = re.compile(
+    r"\s*(?:\d\d?([-./ ])(?:\d\d?|[A-Za-z]{3,9})\1(?:\d\d){1,2}|\d{4}([./])\d\d?\2\d\d?)(?![.\d])"
+)
+OTHER_FORMAT = (
+    "Column {} has another date format in the file than in the new rows, which use ISO. To match "
+    "the file, convert the column to text first."
+)
 
 
 def fits_float(value: Decimal | None) -> bool:
@@ -42,6 +50,67 @@ def spelled_like(cell: Any, stored: Any) -> Any:
     return day + (clock and (model[2] or separator) + clock) + zone
 
 
+def time_format(cell: Any) -> str:
+    """Return "iso", "number", the separator of another date format, or "" for other values."""
+    if not isinstance(cell, str):
+        return "number" * isinstance(cell, int | float)
+    if ISO_TIME.fullmatch(cell):
+        return "iso"
+    return other[1] or other[2] * 2 if (other := OTHER_DATE.match(cell)) else ""
+
+
+def time_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
+    """Return a warning if a cell does not suit a column with this type and this earlier value."""
+    own, usual = time_format(cell), time_format(stored)
+    if own != "iso" and isinstance(cell, str) and cell.strip() and TIME_TYPE.match(type):
+        return (
+            f"Column {name} is stored as {type}, but SQLite keeps text such as 03/04/2024 as it "
+            'is, and does not treat it as a date. Convert it first with "clean table".'
+        )
+    is_mixed = bool(own and usual) and own != usual
+    if own == usual == "iso":
+        new, old = (ISO_TIME.findall(each)[0] for each in (cell, stored))
+        if bool(new[3]) != bool(old[3]):
+            return (
+                f"Column {name} now has times with and without a time zone, which SQLite's date "
+                'functions take for UTC. Give them all a zone, or none, with "dates and text".'
+            )
+        is_mixed = {new[1], old[1]} == {"T", " "}
+    elif own == "iso" and usual:
+        return OTHER_FORMAT.format(name)
+    if not is_mixed:
+        return ""
+    return (
+        f"Column {name} now has several date formats, so SQL may sort and compare it wrongly. "
+        "Convert the new rows to the format of the stored ones."
+    )
+
+
+def with_checked_times(
+    rows: Any, database: Any, table: str, columns: dict[int, tuple[str, str]], warnings: list[str]
+) -> Any:
+    """Return rows that add each `time_conflict` to the warnings while they are inserted.
+
+    ``columns`` has the quoted names and the stored types, by position.
+    """
+    models = {}
+    for at, (name, type) in columns.items():
+        if not re.match(r"(?i)\w*INT|REAL|DOUB|FLOA|DEC|BOOL|BLOB", type):
+            stored = stored_time(database, table, name)
+            if TIME_TYPE.match(type) or time_format(stored) not in ("", "number"):
+                models[at] = stored
+
+    def checked(row: Any) -> Any:
+        for at, stored in models.items():
+            if (text := time_conflict(row[at], stored, *columns[at])) and text not in warnings:
+                warnings.append(text)
+            if stored is None and time_format(row[at]):
+                models[at] = row[at]
+        return row
+
+    return map(checked, rows) if models else rows
+
+
 def with_stored_time_format(
     rows: Any, database: Any, table: str, columns: dict[int, str]
 ) -> tuple[Any, list[str]]:
@@ -56,10 +125,7 @@ def with_stored_time_format(
         if isinstance(stored, str) and ISO_TIME.fullmatch(stored):
             formats[at] = stored
         elif stored:
-            warnings.append(
-                f"Column {name} has another date format in the file than in the new rows, which "
-                "use ISO. To match the file, convert the column to text first."
-            )
+            warnings.append(OTHER_FORMAT.format(name))
 
     def formatted(row: Any) -> list[Any]:
         return [spelled_like(x, formats[at]) if at in formats else x for at, x in enumerate(row)]

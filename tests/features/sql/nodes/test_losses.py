@@ -1,5 +1,7 @@
 """A stored column gets a warning for each thing that it loses."""
 
+import sqlite3
+from contextlib import closing
 from datetime import timedelta
 from decimal import Decimal
 
@@ -9,6 +11,7 @@ import pyarrow as pa
 import pytest
 from sql_nodes import Desk, call
 
+from vgd_kernel import Flow
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.results import Fetched
@@ -404,3 +407,67 @@ def test_an_array_that_a_dataframe_changes_gets_a_warning(type, cell):
         assert warning.startswith('Column "a" is returned as lists of')
     exact = result([([cell],)], "arrow")
     assert (exact.rows["a"].to_pylist(), exact.warnings) == ([[cell]], [])
+
+
+NAIVE, ZONED = pd.Timestamp("2024-10-27 04:30"), pd.Timestamp("2024-10-27 04:30+01:00")
+WAYS = ["append", "table", "INSERT INTO t SELECT v FROM payload", "INSERT INTO t VALUES (:v)"]
+
+
+def sqlite_warnings(path, way, type, cells, count):
+    """Store each cell some times in a column of a type; return the warnings of the last one."""
+    with closing(sqlite3.connect(path)) as database:
+        database.execute(f"CREATE TABLE t (v {type})")
+    for cell in cells:
+        flow = Flow()
+        if way == "append":
+            node = flow.add("write table", path=str(path), sheet="t", append=True)
+        else:
+            fields = {"table": "t"} if way == "table" else {"query": way}
+            node = flow.add("sql", engine="sqlite", file=str(path), **fields)
+        with flow.run() as run:
+            run.send(node.id, {"payload": pd.DataFrame({"v": [cell] * count})})
+            assert run.wait(60)
+        assert not [line.text for line in run.logs() if line.level == "error"]
+    return [line.text for line in run.logs() if line.level == "warn"]
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize(
+    ("type", "cells", "count", "expected"),
+    [
+        ("TIMESTAMP", [NAIVE, "03/04/2024"], 1, "does not treat it as a date"),
+        ("TIMESTAMP", ["03/04/2024"], 1, "does not treat it as a date"),
+        ("DATE", ["03/04/2024"], 1, "does not treat it as a date"),
+        ("TIMESTAMP", [NAIVE, ZONED], 1, "with and without a time zone"),
+        ("TIMESTAMP", [ZONED, NAIVE], 500, "with and without a time zone"),
+        ("TIMESTAMP", [NAIVE, "2024-01-02T03:04:05Z"], 1, "with and without a time zone"),
+        ("TIMESTAMP", [NAIVE, 1_700_000_000], 1, "several date formats"),
+        ("TIMESTAMP", [NAIVE.normalize(), NAIVE], 1, ""),
+        ("TIMESTAMP", [ZONED, ZONED.tz_convert("UTC")], 1, ""),
+        ("DATE", [NAIVE.date(), "2024-01-02"], 1, ""),
+    ],
+)
+def test_sqlite_warns_of_mixed_time_formats(way, type, cells, count, expected, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", way, type, cells, count)
+    assert [expected in text and '"v"' in text for text in warnings] == [True] * bool(expected)
+
+
+@pytest.mark.parametrize("way", WAYS[:2])
+@pytest.mark.parametrize(
+    ("cells", "warns"),
+    [
+        (["2024-01-02", "03/04/2024"], True),
+        (["03.04.2024", "2024-01-02"], True),
+        (["03.04.2024", "03/04/2024"], True),
+        (["2024-01-02 10:00", "2024-01-02T10:00"], True),
+        (["03.04.2024", "04.04.2024"], False),
+        (["2024-01-02", "unknown"], False),
+    ],
+)
+def test_sqlite_warns_of_mixed_dates_in_a_text_column(way, cells, warns, tmp_path):
+    assert len(sqlite_warnings(tmp_path / "a.db", way, "TEXT", cells, 1)) == warns
+
+
+def test_an_append_warns_of_times_in_a_date_column(tmp_path):
+    [warning] = sqlite_warnings(tmp_path / "a.db", "append", "DATE", [NAIVE.date(), NAIVE], 1)
+    assert '"v" is stored as DATE' in warning

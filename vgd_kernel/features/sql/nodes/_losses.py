@@ -11,10 +11,11 @@ from itertools import islice
 from numbers import Number
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table
+from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table, quoted
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
+from vgd_kernel.features.tables.stored_times import time_conflict
 
 CHECKED_ROWS = 20_000
 
@@ -98,6 +99,8 @@ def losses(
         cells, effect = _cells(columns.get(name, ()), type), ""
         if type in _SINGLE and str(getattr(columns.get(name), "dtype", "")).lower() == "float32":
             continue
+        if database.dialect == "sqlite" and TEMPORAL.match(type) and not database.table:
+            yield from _time_conflicts(name, columns.get(name, ()), type)
         if TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ())):
             zones = {str(time.tzinfo) for each in columns.values() for time in _zoned(each)}
             effect = _OTHER_ZONE if name in bound or len(zones) > 1 else ""
@@ -127,6 +130,13 @@ def losses(
             effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
+
+
+def _time_conflicts(name: str, column: Any, type: str) -> list[str]:
+    """Return the warnings about text in an SQLite time column, which may have had no rows."""
+    cells = (x.as_py() if hasattr(x, "as_py") else x for x in _cells(column, type))
+    texts = [cell for cell in cells if isinstance(cell, str) and cell]
+    return sorted({time_conflict(x, texts[0], quoted(name), type.upper()) for x in texts} - {""})
 
 
 def _with_names(sql: str, dialect: str, names: list[str]) -> str:

@@ -520,7 +520,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
             warnings += changes if is_one_row else await asyncio.to_thread(list[str], changes)
             warnings += dropped_rows(values[0], sql, database, results[0])
         attempts.add_warnings(warnings)
-        return [replace(results[0], warnings=[*results[0].warnings, *warnings]), *results[1:]]
+        warnings = list(dict.fromkeys([*results[0].warnings, *warnings]))
+        return [replace(results[0], warnings=warnings), *results[1:]]
 
     @folder.wrap
     async def transact(msgs: Sequence[Message]) -> list[Result]:

@@ -21,7 +21,11 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     to_arrow,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
-from vgd_kernel.features.tables.stored_times import fits_float, with_stored_time_format
+from vgd_kernel.features.tables.stored_times import (
+    fits_float,
+    with_checked_times,
+    with_stored_time_format,
+)
 
 FORMULA = r"^('*[=+\-@\t\r])"
 """Matches the start of a cell that a spreadsheet would evaluate (OWASP, "CSV Injection"), or that
@@ -180,9 +184,17 @@ def write_rows(
     owner = json.dumps(sheet).replace("/", r"\u002f")
     definition = f"/* sheet {owner} */ ({', '.join(columns)})"
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} {definition}")
+    targets = {}
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
+            targets[list(frame).index(own)] = sql_name(own), stored
+            clocks = cells_of(frame[own]) if stored == "DATE" != types[own] else ()
+            if any(re.search(r"\d[T ][0:.]*[1-9]", str(cell)) for cell in clocks):
+                notes.append(
+                    f'Column "{own}" is stored as DATE, but the new rows keep their time of day, '
+                    'so they equal no day. Set its type to day in "read table".'
+                )
             if stored == "TEXT" and contents[own] == "decimal":
                 notes.append(
                     f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
@@ -190,6 +202,7 @@ def write_rows(
                 )
     times = {at: sql_name(n) for at, n in enumerate(contents) if contents[n].startswith("date")}
     rows, warnings = with_stored_time_format(rows, database, table, times)
+    rows = with_checked_times(rows, database, table, targets, warnings)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
     return warnings + notes
