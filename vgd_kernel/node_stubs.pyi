@@ -90,7 +90,7 @@ class RenameRow(TypedDict, total=False):
 
 class TypeOfColumnRow(TypedDict, total=False):
     column: str
-    type: Literal["", "text", "number", "float", "date", "day", "boolean", "duration"] | str
+    type: Literal["", "text", "number", "integer", "float", "date", "day", "boolean", "duration"] | str
 
 class _SharedMethods:
     def a2a_send(

@@ -441,3 +441,49 @@ def test_numbered_folders_and_unlike_files_are_no_series():
     assert not stored({"kg": [1]}, "1/s-1.parquet")
     assert not stored({"kg": [1.5]}, "2/s-1.parquet")
     assert not stored({"kg": [1], "n": [1]}, "2/s-2.parquet")
+
+
+@pytest.mark.parametrize("keeps_types", [False, True])
+@pytest.mark.parametrize(("other", "warns"), [("-a", True), ("''-a", False), ("-b", False)])
+def test_cells_that_differ_only_in_an_escape_give_a_warning(other, warns, keeps_types):
+    reading = read(f"id,v\n1,'-a\n2,{other}\n", keeps_types=keeps_types)
+    assert ['"v"' in x and "apostrophe" in x for x in reading.warnings] == [True] * warns
+
+
+@pytest.mark.parametrize(
+    ("cells", "kind", "warns"),
+    [("1.5 2", "float64", True), ("1 2", "int64", False), ("1 NA", "Int64", False)],
+)
+def test_a_column_that_is_set_to_integer_warns_of_floats(cells, kind, warns):
+    Path("a.csv").write_text("k,v\n" + "".join(f"a,{cell}\n" for cell in cells.split()))
+    node = Flow().read_table("a.csv", types={"v": int})
+    with node.flow.run() as run:
+        assert run.output(node.id)["v"].dtype == kind
+    warnings = [line.text for line in run.logs() if line.level == "warn"]
+    assert ['"v" is set to integer' in text for text in warnings] == [True] * warns
+
+
+@pytest.mark.parametrize(
+    ("text", "warns"),
+    [
+        ("k,v\nShell,10\nBP,20\nTotal,30", True),
+        ("k,v\nShell,10\nBP,20\nTotal:,30", False),
+        ("k,v\nShell,10\nEsso,20\nTOTAL,30", False),
+        ("k,v,w\nShell,10,1\nBP,20,3\nTotal,30,4", False),
+        ("k,c,v\nShell,NL,10\nBP,UK,20\nTotal,,30", False),
+        ("k,v\n" + "Shell,10\n" * 5 + "Total,50", False),
+    ],
+)
+def test_a_total_that_could_be_data_gives_a_warning(text, warns):
+    reading = read(text)
+    assert len(reading.frame) == text.count("\n") - 1
+    assert ["skipped as a total" in each for each in reading.warnings] == [True] * warns
+
+
+@pytest.mark.parametrize("suffix", ["json", "sqlite", "xlsx"])
+def test_declared_text_that_loses_a_plus_sign_gives_a_warning(suffix):
+    stored({"v": ["+4930123", "+441234"], "n": ["-1", "2"]}, f"a.{suffix}")
+    reading = read_table(f"a.{suffix}", Options())
+    assert list(reading.frame["v"]) == [4930123, 441234]
+    assert ['"v"' in text and "plus sign" in text for text in reading.warnings] == [True]
+    assert not read_table(f"a.{suffix}", Options(types={"v": "number"})).warnings

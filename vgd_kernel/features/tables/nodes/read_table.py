@@ -57,6 +57,7 @@ _TYPES = {
     "": "Auto-detect",
     "text": "Text",
     "number": "Number",
+    "integer": "Integer, with a warning otherwise",
     "float": "Number, always a float",
     "decimal(18,2)": "Exact decimal: decimal(18,2)",
     "date": "Date",

@@ -72,6 +72,20 @@ MAY_BE_VERSIONS = (
 )
 
 SAME_TEXT = f"had cells that differed only in outer spaces. To keep them, turn on {KEEP_TYPES}"
+_SAME_UNGUARDED = (
+    "had cells such as '-a and -a, which became equal, because an apostrophe before =, +, - or @ "
+    "only escapes a formula. To keep one, double it in the file"
+)
+_SIGNED_CODE = r"^\s*\+\d+\s*$"
+_LOST_PLUS = (
+    "has text such as +4930123, which lost its plus sign as a number. Set the column type to text "
+    "or number"
+)
+_NOT_INTEGERS = (
+    "is set to integer, but was read as floats, to keep numbers such as 1.5. Set its type to "
+    "number, and round it in a formula if needed"
+)
+_KINDS = {"integer": "number", "float": "number", "day": "date"}
 _COMMA = (
     'was read with a decimal comma, so that a cell such as "10,20" is 10.2. Set "Decimal '
     'separator" to confirm this, or the column type to text'
@@ -160,6 +174,9 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 )
             if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
+                own = typed[column.name]
+                if kind == "number" and not own.rule.caveat:
+                    own.rule.caveat = _LOST_PLUS * bool(count(matches(column.texts, _SIGNED_CODE)))
                 if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
         if is_guessed and getattr(typed[column.name].values, "type", None) == pa.float64():
@@ -444,7 +461,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
     """
     forced = options.types.get(column.name, "")
     digits = digits_of(forced)
-    kind = "number" if digits or forced == "float" else "date" if forced == "day" else forced
+    kind = "number" if digits else _KINDS.get(forced, forced)
     typed = _of_kind(column, kind, options)
     if kind == forced or typed.rule.kind == "text" or isinstance(typed.values, Sequence):
         return typed
@@ -456,6 +473,9 @@ def type_column(column: Column, options: Options) -> TypedColumn:
             raise TableError(f"{text} Allow more digits.", field="types") from None
         if rounded:
             typed.rule.caveat = f"has numbers such as {rounded}, which were rounded to {forced}"
+    elif forced == "integer":
+        if pa.types.is_floating(typed.values.type) and typed.values.null_count < len(typed.values):
+            typed.rule.caveat = typed.rule.caveat or _NOT_INTEGERS
     elif forced == "day":
         local = wall_clock(typed.values)
         typed.values = local.cast(pa.date32())
@@ -533,9 +553,10 @@ def _verbatim(column: Column, options: Options) -> TypedColumn | None:
         cells = [None if cell == "" else cell for cell in column.objects or ()]
         return TypedColumn(cells, Rule("native", is_mixed=True))
     if column.values is None:
-        is_escaped = options.format == "csv"
-        texts = pc.replace_substring_regex(column.texts, *UNGUARD) if is_escaped else column.texts
-        return _as_text(column) if column.objects else TypedColumn(texts, Rule())
+        if column.objects:
+            return _as_text(column)
+        texts, caveat = _unguarded(column.texts) if options.format == "csv" else (column.texts, "")
+        return TypedColumn(texts, Rule(caveat=caveat))
     if options.types.get(column.name) or column.texts.null_count == len(column.texts):
         return None
     pairs = zip(column.texts.to_pylist(), column.values.to_pylist(), strict=True)
@@ -681,14 +702,26 @@ def _as_text(column: Column) -> TypedColumn:
     if any(not pc.utf8_trim_whitespace(chunk).equals(chunk) for chunk in texts.chunks):
         padded, texts = texts, pc.utf8_trim_whitespace(texts)
         texts = pc.if_else(pc.equal(texts, ""), None, texts)
-        changed = pc.unique(texts.filter(pc.not_equal(texts, padded)))
-        if len(pc.unique(padded.filter(pc.is_in(texts, changed)))) > len(changed):
+        if _merges(padded, texts):
             rule.caveat = SAME_TEXT
         rule.steps.append(TRIM)
     if holds(texts, b"'") and count(matches(texts, UNGUARD[0])):
-        texts = pc.replace_substring_regex(texts, *UNGUARD)
+        texts, caveat = _unguarded(texts)
+        rule.caveat = ". It also ".join(filter(None, (rule.caveat, caveat)))
         rule.steps.append(UNGUARD)
     return TypedColumn(texts, rule)
+
+
+def _unguarded(escaped: Any) -> tuple[Any, str]:
+    """Return strings without the apostrophes that escape formulas, and a caveat if some merge."""
+    texts = pc.replace_substring_regex(escaped, *UNGUARD)
+    return texts, _SAME_UNGUARDED * _merges(escaped, texts)
+
+
+def _merges(before: Any, after: Any) -> bool:
+    """Return whether a cleanup step has made different strings equal."""
+    changed = pc.unique(after.filter(pc.not_equal(after, before)))
+    return len(pc.unique(before.filter(pc.is_in(after, changed)))) > len(changed)
 
 
 def holds(texts: Any, sought: bytes) -> bool:

@@ -70,6 +70,7 @@ _READERS = {
 }  # fmt: skip
 _DURATION = pa.duration("us")
 _LARGE_ROWS = 200_000
+_FEW_ROWS = 5
 _STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
 _SMALL_BYTES = 2**20
 
@@ -102,7 +103,8 @@ def read_file(source: Source, options: Options) -> Reading:
             labels = (each.values for each in typed.values() if each.rule.kind == "text")
             is_statistic = summary == "mean" or len(cells.rows) < 2
             is_statistic |= any(count(matches(each, _STATISTIC)) for each in islice(labels, 1))
-            if is_exact and ((is_plain and not is_statistic) or is_beyond_chance):
+            is_doubtful = is_statistic or (len(verdicts) == 1 and _looks_like_data(cells, typed))
+            if is_exact and ((is_plain and not is_doubtful) or is_beyond_chance):
                 reading.notes.append(f"Row {number} is a total and was skipped.")
             else:
                 odd = [name for name in verdicts if not verdicts[name]]
@@ -329,6 +331,18 @@ def _adds_up(
                 figure.as_py() or 0, number, rel_tol=tolerance, abs_tol=0.05 if is_mean else 1e-9
             )
     return verdicts
+
+
+def _looks_like_data(cells: Cells, typed: dict[str, TypedColumn]) -> bool:
+    """Return whether the withheld row of a short table is full, with a label like those above."""
+    assert cells.total is not None, "only then there is a question"
+    row, first = cells.total[1], typed[cells.columns[0].name]
+    if len(cells.rows) >= _FEW_ROWS or len(filled(row)) < len(typed) or first.rule.kind != "text":
+        return False
+    label = text_of(row[0]).strip()
+    others = (str(cell) for cell in first.values.drop_null().to_pylist())
+    cases = {(cell[:1].isupper(), cell.isupper()) for cell in others}
+    return label.isalpha() and (label[0].isupper(), label.isupper()) in cases
 
 
 def _number(cell: Any, options: Options) -> Any:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     import pandas as pd
 
 Format = Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sqlite"]
-ColumnType = Literal["", "text", "number", "float", "date", "day", "boolean", "duration"]
+ColumnType = Literal["", "text", "number", "integer", "float", "date", "day", "boolean", "duration"]
 DateOrder = Literal["", "dmy", "mdy", "ymd"]
 
 KEEP_TYPES = '"Keep the source\'s types"'
