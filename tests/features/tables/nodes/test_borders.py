@@ -10,9 +10,10 @@ import pyarrow as pa
 import pytest
 from pyarrow import parquet
 
-from vgd_kernel import Flow
+from vgd_kernel import Flow, col
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
+from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
@@ -165,3 +166,69 @@ def test_nested_columns_are_not_called_text():
     frame = from_arrow(pa.table({"a": [{"n": 1}], "b": [[1]], "c": ["x"]}))
     for table in (frame, as_objects(frame)):
         assert [type_name(table[name]) for name in table] == ["object", "list", "text"]
+
+
+@pytest.mark.parametrize(
+    ("step", "warns"),
+    [
+        (lambda x: x.add_column("r", "case when b then a else x end"), True),
+        (lambda x: x.add_column("r", "coalesce(x, a)"), True),
+        (lambda x: x.add_column("r", "max(a, x)"), True),
+        (lambda x: x.add_column("r", "median(a)"), True),
+        (lambda x: x.add_column("r", "mean(a)"), True),
+        (lambda x: x.group_rows("b", r=col("a").mean()), True),
+        (lambda x: x.group_rows("b", r=col("a").median()), True),
+        (lambda x: x.group_rows("b", r=col("a").quantile(0.9)), True),
+        (lambda x: x.window(function="moving average", column="a"), True),
+        (lambda x: x.add_column("r", "if(b, number(a), x) + mean(number(a))"), False),
+        (lambda x: x.add_column("r", "coalesce(a, 0.5)"), False),
+        (lambda x: x.group_rows("b", r=col("a").sum(), s=col("x").mean()), False),
+    ],
+)
+def test_decimals_that_become_floats_give_a_warning(step, warns, is_streamed):
+    amounts = pa.array([Decimal("1.5"), None], pa.decimal128(15, 3))
+    parquet.write_table(pa.table({"a": amounts, "x": [0.5, 2.5], "b": [True, False]}), "in.parquet")
+    _, log = outcome(step(Flow().read_table("in.parquet")))
+    assert log.count('Column "a" has decimals, which become floats') == warns
+
+
+@pytest.mark.parametrize(
+    ("formula", "cell"),
+    [("number(s)", "1.5"), ("number(trim(s))", "1.5"), ("s * 2", "1.5"), ("duration(s)", "7:30")],
+)
+def test_parsed_text_has_one_type_with_and_without_values(formula, cell, is_streamed):
+    types = set()
+    for cells in ([cell], [None], []):
+        parquet.write_table(pa.table({"s": pa.array(cells, pa.string())}), "in.parquet")
+        types.add(outcome(Flow().read_table("in.parquet").add_column("r", formula))[0]["r"].type)
+    assert len(types) == 1
+
+
+@pytest.mark.parametrize("kind", ["i4", "i8", "f8", "bool", "date32", "timestamp[us]", "string"])
+def test_a_partition_key_without_values_warns_of_its_type(kind):
+    frame = from_arrow(pa.table({"k": pa.nulls(1, kind), "v": [1]}))
+    style = Style(partition_by=("k",))
+    warnings = write_partitions([frame], "out", style, LocalPublishing(), Options())
+    assert ['"k" has no type' in text for text in warnings] == [True] * (kind != "string")
+
+
+def test_other_partitions_give_an_empty_key_its_type():
+    style = Style(partition_by=("k",), keeps_partitions=True)
+    for cell in (1, None):
+        frame = from_arrow(pa.table({"k": pa.array([cell], "i8"), "v": [1]}))
+        assert not write_partitions([frame], "out", style, LocalPublishing(), Options())
+
+
+def test_maps_are_written_after_a_merge_in_python():
+    def merge(msg):
+        msg["payload"] = msg["payload"].merge(pd.DataFrame({"id": [1, 2, 3]}), on="id")
+        return msg
+
+    kind = pa.map_(pa.string(), pa.int64())
+    maps = pa.array([[("k", 2**60 + 1), ("n", None)], None, []], kind)
+    nested = pa.array([{"m": [("k", 1)]}, None, {"m": None}], pa.struct({"m": kind}))
+    table = pa.table({"id": [1, 2, 3], "map": maps, "nested": nested})
+    parquet.write_table(table, "in.parquet")
+    result, _ = outcome(Flow().read_table("in.parquet").python(merge))
+    assert result.to_pylist() == table.to_pylist()
+    assert result["map"].type == kind

@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.features.tables.nodes._columns import type_warnings
+from vgd_kernel.features.tables.nodes._columns import type_warnings, warn_of_floats
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, common_kind
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
@@ -52,6 +52,9 @@ def in_common_type(scope: Scope, values: Sequence[Value], kind: Kind | None = No
         template = f"as_decimals({{}}, {digits})" if digits else "decimal_objects({})"
         codes = map(template.format, map(scope.decimals, values))
         return [Value(code, "number", is_decimal=True) for code in codes]
+    for value in values if dtype.kind == "f" else ():
+        if value.is_decimal:
+            warn_of_floats(table, value.column, "combined with floats")
     scope.may_be_na |= dtype.name[0] in "IUF"
     is_day = all(same[at].is_day or type(same[at].constant) is datetime.date for at in typed)
     for at, (value, part) in enumerate(zip(same, parts, strict=True)):

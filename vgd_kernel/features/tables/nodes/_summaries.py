@@ -17,6 +17,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     numbers,
     texts,
     time_values,
+    warn_of_average,
     warn_of_merged_keys,
 )
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
@@ -71,6 +72,7 @@ def aggregated(
 
     def source(column: str, function: str, field: str) -> str:
         code = _operand_code(table, column, function, field)
+        warn_of_average(table, column, function)
         if code != table.column(column):
             column = f"{column} (for {function})"
             conversions[column] = code

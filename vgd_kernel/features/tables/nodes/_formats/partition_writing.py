@@ -28,6 +28,7 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
 from vgd_kernel.features.tables.nodes._formats.script_writing import plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import has_source_type
 from vgd_kernel.features.tables.nodes._helpers.strings import spell_cell
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.system.files import replace_file
@@ -66,7 +67,8 @@ def write_partitions(
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
             targets: dict[Path, Path] = {}
             is_emptied = False
-            for partition, rows in _partitions(batches, style.partition_by, warnings):
+            others_stay = {x.parent.relative_to(folder) for x in old if keeps_others}
+            for partition, rows in _partitions(batches, style.partition_by, warnings, others_stay):
                 if rows.empty and (targets or (old and keeps_others)):
                     continue
                 if is_emptied := bool(rows.empty and old):
@@ -149,19 +151,44 @@ def _is_table(path: Path) -> bool:
     return suffix_of(path.name) in SUFFIXES and path.name[0] not in "._" and path.is_file()
 
 
+def _declared_kind(column: pd.Series[Any]) -> str:
+    """Return the name of the type of a column without values."""
+    if column.dtype == object:
+        return "unknown"
+    return column.dtype.name if (kind := kind_of(column)) == "other" else kind
+
+
 def _partitions(
-    batches: Iterable[pd.DataFrame], keys: tuple[str, ...], warnings: list[str]
+    batches: Iterable[pd.DataFrame],
+    keys: tuple[str, ...],
+    warnings: list[str],
+    others: Iterable[Path] = (),
 ) -> Iterator[tuple[Path, pd.DataFrame]]:
-    """Yield the folder and the other columns of each group of rows; warn of keys that change."""
+    """Yield the folder and the other columns of each group of rows; warn of keys that change.
+
+    ``others`` are the partitions that stay in the folder, whose values give an empty key its type.
+    """
+    typed = {
+        key
+        for path in others
+        for key, part in zip(keys, path.parts, strict=False)
+        if NULL not in part
+    }
     texts, kinds = {key: set[str | None]() for key in keys}, dict[str, str]()
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
+        for key in (
+            x for x in keys if len(frame) and x not in (*kinds, *typed)
+        ):  # only empty cells
+            is_untyped = frame[key].dtype.kind == "f" and not has_source_type(frame, key)
+            if not is_untyped and (kind := _declared_kind(frame[key])) not in ("text", "unknown"):
+                kinds[key] = kind
         if len(keys) == frame.shape[1]:
             text = "All columns are partition columns. Leave at least one for the files."
             raise TableError(text, field="partitionBy")
         for key in keys:
-            if frame[key].dtype.kind == "O" and kinds.get(key) == "other":
+            if frame[key].dtype.kind == "O" and kinds.get(key) == "other" and frame[key].count():
                 text = f"Column {quoted(key)} has values that cannot name a folder."
                 raise TableError(
                     f"{text} Partition by text, numbers or dates.", field="partitionBy"

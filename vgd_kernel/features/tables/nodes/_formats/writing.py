@@ -346,7 +346,7 @@ def _has_one_type(column: pd.Series[Any]) -> bool:
     try:
         pa.array(column, from_pandas=True)
     except (pa.ArrowException, OverflowError):
-        return False
+        return arrow_columns.as_maps(column) is not None
     return True
 
 

@@ -221,6 +221,39 @@ def _with_usual_scale(decimals: Any) -> Any:
         return decimals.cast(_widened(decimals.type))
 
 
+def _type_with_maps(cells: list[Any]) -> Any:
+    """Infer an Arrow type; lists of pairs are maps where they fit no type of list."""
+    import pyarrow as pa
+
+    try:
+        return pa.array(cells, from_pandas=True).type
+    except (pa.ArrowInvalid, pa.ArrowTypeError):
+        cells = [cell for cell in cells if pd.isna(cell) is not True]
+        if all(isinstance(cell, dict) for cell in cells):
+            names = dict.fromkeys(name for cell in cells for name in cell)
+            return pa.struct({x: _type_with_maps([c.get(x) for c in cells]) for x in names})
+        if not all(isinstance(cell, list | np.ndarray) for cell in cells):
+            raise
+    items = [item for cell in cells for item in cell]
+    if all(isinstance(item, tuple) and len(item) == 2 for item in items):
+        return pa.map_(*(_type_with_maps(list(side)) for side in zip(*items, strict=True)))
+    return pa.list_(_type_with_maps(items))
+
+
+def as_maps(column: Any) -> Any:
+    """Return Python objects as an Arrow array if they have maps, or else None.
+
+    Operations such as ``merge`` drop the ``attrs`` in which `as_objects` notes the type.
+    """
+    import pyarrow as pa
+
+    try:
+        kind = _type_with_maps(cells := column.tolist())
+        return pa.array(cells, kind, from_pandas=True) if "map<" in str(kind) else None
+    except (pa.ArrowException, TypeError, OverflowError):
+        return None
+
+
 def to_arrow(frame: Any, schema: Any = None) -> Any:
     """Return the Arrow table to be written; no type depends on the size of the values."""
     import pyarrow as pa
@@ -231,7 +264,13 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     frame.attrs.pop(ARROW_TYPES, None)
     notes = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
     strings = {name: kind for name, kind in notes.items() if "string" in kind}
-    table = pa.Table.from_pandas(frame, schema, preserve_index=False)
+    try:
+        table = pa.Table.from_pandas(frame, schema, preserve_index=False)
+    except (pa.ArrowInvalid, pa.ArrowTypeError):
+        for at in (at for at, dtype in enumerate(frame.dtypes) if dtype == "object"):
+            if (maps := as_maps(frame.iloc[:, at])) is not None:
+                frame.isetitem(at, pd.arrays.ArrowExtensionArray(maps))
+        table = pa.Table.from_pandas(frame, schema, preserve_index=False)
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
         is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()

@@ -62,6 +62,8 @@ def parse_numbers(values: Any) -> Any:
     if is_arrow_decimal(values):
         return decimal_floats(values)
     numbers = pd.to_numeric(values, errors="coerce")
+    if values.empty and values.dtype.kind in "OU":  # the same type as for empty cells
+        return numbers.astype("float64" if isinstance(numbers.dtype, np.dtype) else "Float64")
     is_read = numbers.notna().to_numpy()
     if numbers.dtype.kind != "f" or is_read.all() or not is_read.any():
         return numbers

@@ -78,7 +78,8 @@ def parse_durations(values: Any) -> Any:
     texts = texts.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
     texts = texts.str.replace(r"(\d ?)d\b", r"\1D", regex=True)
     is_valid = texts.str.contains("[:A-Za-z]", na=False) & ~texts.str.contains(r"\d,\d", na=False)
-    return pd.to_timedelta(texts.where(is_valid), errors="coerce")
+    spans = pd.to_timedelta(texts.where(is_valid), errors="coerce")
+    return spans if spans.count() or pd.__version__ < "3" else spans.dt.as_unit("us")
 
 
 def in_zone(local: Any, zone: Any) -> Any:
