@@ -9,6 +9,7 @@ from patience import PATIENCE_S
 from servers import host_pid, run_platform, signal_host
 from waiting import until, until_value
 
+from vgd_kernel.engine.state.change_tracker import RANKS
 from vgd_kernel.features.deployments.control import scaling
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.store.state import StateTable
@@ -60,8 +61,8 @@ async def more_ticks(service, name, count=5):
 
 def saved_values(running, name):
     """Return how many values of a deployment are in the server's store."""
-    query = "SELECT count(*) FROM copy_state WHERE copy = ?"
-    return running.store[StateTable]._database.read(query, (name,))[0][0]
+    query = "SELECT count(*) FROM copy_state WHERE copy = ? AND store != ?"
+    return running.store[StateTable]._database.read(query, (name, RANKS.encode()))[0][0]
 
 
 @pytest.mark.defaults("deployments")
