@@ -245,19 +245,13 @@ def is_decimal(table: Table, name: str) -> bool:
     )
 
 
-def warn_of_floats(table: Table, name: str | None, use: str) -> None:
-    """Warn that the decimals of a column, or calculated ones, give floats in some use."""
+def warn_of_floats(table: Table, name: str | None) -> None:
+    """Warn that the decimals of a column, or calculated ones, become floats beside floats."""
     subject = f'Column "{name}"' if name else "A calculated value"
     table.warn(
-        f"{subject} has decimals, which become floats of about 15 digits when they are {use}. To "
+        f"{subject} has decimals, which become floats of about 15 digits beside other floats. To "
         "confirm this, convert them first with number(…) in a formula."
     )
-
-
-def warn_of_average(table: Table, name: str, function: str) -> None:
-    """Warn if an aggregation is a mean, median or quantile of decimals."""
-    if function in ("mean", "median", "quantile") and is_decimal(table, name):
-        warn_of_floats(table, name, "averaged")
 
 
 def exact_numbers(table: Table, name: str, field: str) -> str:

@@ -12,7 +12,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     has_lists,
     has_mixed_codes,
-    warn_of_floats,
     warn_of_merging,
     warn_of_unsure_zone,
 )
@@ -129,8 +128,6 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     scope.may_gain_na |= "keep_integers" in template
     if arguments:
         first = scope.as_time(arguments[0]) if name in _OF_DURATIONS else arguments[0]
-        if first.is_decimal and name in ("mean", "median"):
-            warn_of_floats(scope.table, first.column, "averaged")
         if first.kind == "duration" and name in (*_OF_DURATIONS, "rank"):
             first, kind = scope.to("duration", first), kind if name == "rank" else "duration"
         elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):

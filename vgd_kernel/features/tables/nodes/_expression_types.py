@@ -54,7 +54,7 @@ def in_common_type(scope: Scope, values: Sequence[Value], kind: Kind | None = No
         return [Value(code, "number", is_decimal=True) for code in codes]
     for value in values if dtype.kind == "f" else ():
         if value.is_decimal:
-            warn_of_floats(table, value.column, "combined with floats")
+            warn_of_floats(table, value.column)
     scope.may_be_na |= dtype.name[0] in "IUF"
     is_day = all(same[at].is_day or type(same[at].constant) is datetime.date for at in typed)
     for at, (value, part) in enumerate(zip(same, parts, strict=True)):

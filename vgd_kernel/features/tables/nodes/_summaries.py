@@ -17,7 +17,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     numbers,
     texts,
     time_values,
-    warn_of_average,
     warn_of_merged_keys,
 )
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
@@ -72,7 +71,6 @@ def aggregated(
 
     def source(column: str, function: str, field: str) -> str:
         code = _operand_code(table, column, function, field)
-        warn_of_average(table, column, function)
         if code != table.column(column):
             column = f"{column} (for {function})"
             conversions[column] = code

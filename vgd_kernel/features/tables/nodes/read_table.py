@@ -209,7 +209,10 @@ class ReadTable(TableFileNode):
         default=False,
         alias="keepTypes",
         title="Keep the source's types",
-        description="Text stays exactly as it is. In a CSV file, all cells are text.",
+        description=(
+            "Text is not converted or trimmed. In a CSV file, all cells are text, and an "
+            "apostrophe that escapes a formula is removed."
+        ),
     )
     header_row: NumberText = text_field(
         alias="headerRow", title="Header row", description="Use 0 if the table has no header."

@@ -7,12 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import (
-    exact_numbers,
-    numbers,
-    warn_of_average,
-    warn_of_merged_keys,
-)
+from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers, warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -128,7 +123,6 @@ class Window(TableStep):
         if self.function in ("previous", "next"):
             return [table.column(self.column), f"size={self.offset}"]
         if self.function == "moving average":
-            warn_of_average(table, self.column, "mean")
             return [numbers(table, self.column, "column"), f"size={self.size}"]
         return [exact_numbers(table, self.column, "column")]
 

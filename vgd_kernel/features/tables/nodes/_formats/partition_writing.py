@@ -178,9 +178,8 @@ def _partitions(
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
-        for key in (
-            x for x in keys if len(frame) and x not in (*kinds, *typed)
-        ):  # only empty cells
+        empty_keys = [key for key in keys if len(frame) and key not in (*kinds, *typed)]
+        for key in empty_keys:
             is_untyped = frame[key].dtype.kind == "f" and not has_source_type(frame, key)
             if not is_untyped and (kind := _declared_kind(frame[key])) not in ("text", "unknown"):
                 kinds[key] = kind

@@ -11,7 +11,7 @@ from collections.abc import Mapping, Sequence
 
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._columns import LOST_ZEROS, warn_of_average
+from vgd_kernel.features.tables.nodes._columns import LOST_ZEROS
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import zero_notes
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._step import TableStep
@@ -19,9 +19,7 @@ from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.check_table import Check, CheckTable
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
-from vgd_kernel.features.tables.nodes.group_rows import GroupRows, aggregations_of
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
-from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan.lowering.dtypes import make_probe
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered, Retype
 from vgd_kernel.model.errors import ExpressionError
@@ -57,17 +55,6 @@ def zero_warnings(step: TableStep, probes: Sequence[pd.DataFrame]) -> list[str]:
         return []
     warnings = _for_probes(step).apply(*(parsable(step, each) for each in probes))[1]
     return [text for text in warnings if LOST_ZEROS in text]
-
-
-def average_warnings(step: TableStep, probe: pd.DataFrame) -> list[str]:
-    """Return the warnings about averaged decimals, for steps whose code is not translated."""
-    table = Table(TABLE, probe)
-    if isinstance(step, GroupRows):
-        for each in aggregations_of(step.summaries, list(dict.fromkeys(step.by))).values():
-            warn_of_average(table, each.column, each.function)
-    elif isinstance(step, Window) and step.column and step.function == "moving average":
-        warn_of_average(table, step.column, "mean")
-    return table.warnings
 
 
 def code_of(step: TableStep, table: Table) -> list[str]:
