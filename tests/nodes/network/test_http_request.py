@@ -34,6 +34,46 @@ def ask(url: str, **given: Any) -> dict[str, Any]:
 
 
 @pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("msg", "line"),
+    [
+        ({"headers": {"Cookie": "token123"}}, "token123"),
+        ({"headers": {"Cookie": "sid=new; sid=old"}}, "sid=new; sid=old"),
+        ({"headers": {"cookie": "sid=new; sid=old"}}, "sid=new"),
+        ({"headers": {"Cookie": ["sid=a; Path=/", "u[id]=1"]}}, "sid=a; Path=/; u[id]=1"),
+        ({"cookies": {"version": "2", "domain": "a b"}}, "version=2; domain=a%20b"),
+        ({"headers": {"Cookie": "b=1; a=1"}, "cookies": {"a": "2"}}, "b=1; a=2"),
+    ],
+)
+async def test_cookies_are_sent_as_written(open_flow, msg, line):
+    at = free_port()
+    entries = [
+        *served("msg.payload = msg.req.headers.cookie; return msg"),
+        ask(f"127.0.0.1:{at}/a"),
+    ]
+    async with open_flow(*entries, http_port=at) as flow:
+        flow.run.send("ask", msg)
+        assert (await flow.received())[0]["payload"] == line
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    "msg", [{"headers": {"Cookie": "a=1; b=1"}}, {"cookies": {"a": 1, "b": 1}}]
+)
+@pytest.mark.parametrize(("host", "line"), [("127.0.0.1", "a=1; b=2"), ("localhost", "none")])
+async def test_cookies_follow_a_redirect_only_on_their_host(open_flow, msg, host, line):
+    at = free_port()
+    code = (
+        'if (msg.req.path === "/a") { msg.statusCode = 302; msg.cookies = {b: "2"};'
+        f'msg.headers = {{location: "http://{host}:{at}/b"}} }}'
+        'msg.payload = msg.req.headers.cookie || "none"; return msg'
+    )
+    async with open_flow(*served(code), ask(f"127.0.0.1:{at}/a"), http_port=at) as flow:
+        flow.run.send("ask", dict(msg))
+        assert (await flow.received())[0]["payload"] == line
+
+
+@pytest.mark.asyncio
 async def test_redirects_are_followed_with_their_cookies(open_flow: OpenFlow) -> None:
     at = free_port()
     code = (

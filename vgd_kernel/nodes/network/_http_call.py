@@ -177,17 +177,25 @@ def _quoted(text: str) -> str:
 
 
 def take_cookies(headers: dict[str, Any], msg: Message) -> dict[str, str]:
-    """Remove the Cookie header, and return its cookies merged with ``msg.cookies``."""
+    """Remove the Cookie header, and return its cookies merged with ``msg.cookies``.
+
+    As in Node-RED, only a lowercase ``cookie`` is always parsed. Another spelling stays in the
+    headers, unless there are cookies to merge.
+    """
     cookies: dict[str, str] = {}
+    extra = msg.get("cookies")
     for name in [key for key in headers if key.lower() == "cookie"]:
+        if name != "cookie" and isinstance(headers[name], list):
+            headers[name] = "; ".join(map(to_text, headers[name]))
+        if name != "cookie" and not extra:
+            continue
         line = headers.pop(name)
         if not isinstance(line, str):
             raise ThrownError("argument str must be a string", kind="TypeError")
         for pair in line.split(";"):
             key, equal, value = pair.partition("=")
             if equal:
-                cookies[key.strip()] = value.strip()
-    extra = msg.get("cookies")
+                cookies.setdefault(key.strip(), value.strip())
     if isinstance(extra, (str, list)):
         extra = {str(index): item for index, item in enumerate(extra)}
     for key, value in extra.items() if isinstance(extra, dict) else ():

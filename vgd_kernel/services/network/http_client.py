@@ -86,6 +86,37 @@ def _request_class() -> type[aiohttp.ClientRequest]:
     return Request
 
 
+def _with_cookies(
+    requests: type[aiohttp.ClientRequest], first: yarl.URL, cookies: Mapping[str, str], header: str
+) -> type[aiohttp.ClientRequest]:
+    """Return a request class that sends cookies as written; aiohttp's jar refuses many names.
+
+    After a redirect, ``cookies`` go only to the first URL's host and folder (RFC 6265, section
+    5.1.4), and a verbatim Cookie ``header`` only to its origin. The server's cookies override both.
+    """
+    folder = first.path.rpartition("/")[0] + "/"
+
+    class Request(requests):  # type: ignore[misc, valid-type]  # aiohttp is imported late
+        def __init__(self, *arguments: Any, **named: Any) -> None:
+            super().__init__(*arguments, **named)
+            url, own = self.url, list[str]()
+            if header and (url.scheme, url.host, url.port) == (
+                first.scheme,
+                first.host,
+                first.port,
+            ):
+                own += header.split(";")
+            if url.host == first.host and f"{url.path}/".startswith(folder):
+                own += [f"{name}={value}" for name, value in cookies.items()]
+            newer = [pair for pair in self.headers.get("Cookie", "").split(";") if pair]
+            names = {pair.partition("=")[0].strip() for pair in newer}
+            own = [pair for pair in own if pair.partition("=")[0].strip() not in names]
+            if own:
+                self.headers["Cookie"] = "; ".join(pair.strip() for pair in own + newer)
+
+    return Request
+
+
 class AiohttpClient:
     """Implements `model.net.http.HttpClient`."""
 
@@ -121,23 +152,20 @@ class AiohttpSession:
 
         return Guarded
 
-    def _client(self, cookies: dict[str, str], url: yarl.URL) -> aiohttp.ClientSession:
-        """Return a session that shares the connection pool but has its own cookies."""
+    def _client(self, requests: type[aiohttp.ClientRequest]) -> aiohttp.ClientSession:
+        """Return a session that shares the connection pool but has its own cookie jar."""
         import aiohttp  # only flows with HTTP requests need it
 
         if self._connector is None:
             # use the system resolver even if aiodns is installed, so error codes match Node.js
             resolver = aiohttp.ThreadedResolver()
             self._connector = aiohttp.TCPConnector(limit=0, resolver=resolver, ssl=default_tls())
-        jar = aiohttp.CookieJar(unsafe=True, quote_cookie=False)
-        if cookies:
-            jar.update_cookies(cookies, url)
         return aiohttp.ClientSession(
             connector=self._connector,
             connector_owner=False,
-            cookie_jar=jar,
+            cookie_jar=aiohttp.CookieJar(unsafe=True, quote_cookie=False),
             auto_decompress=False,
-            request_class=self._requests,
+            request_class=requests,
             skip_auto_headers=_OWN_HEADERS,
             max_line_size=HEADER_BYTES,
             max_field_size=HEADER_BYTES,
@@ -153,13 +181,16 @@ class AiohttpSession:
         import aiohttp
 
         with _request_errors(call.timeout_s):
-            url = _url(call.url)
+            url, headers, requests = _url(call.url), self._headers(call.headers), self._requests
+            lines = [headers.pop(name) for name in call.headers if name.lower() == "cookie"]
+            if lines or call.cookies:
+                requests = _with_cookies(requests, url, call.cookies, ";".join(lines))
             async with (
-                self._client(dict(call.cookies), url) as client,
+                self._client(requests) as client,
                 client.request(
                     call.method,
                     url,
-                    headers=self._headers(call.headers),
+                    headers=headers,
                     data=call.body,
                     timeout=aiohttp.ClientTimeout(total=call.timeout_s),
                     allow_redirects=call.follow,
@@ -184,7 +215,7 @@ class AiohttpSession:
 
         with _request_errors(None):
             url = _url(call.url)
-            client = self._client({}, url)
+            client = self._client(self._requests)
             try:
                 opened = await client.ws_connect(
                     url,
