@@ -19,6 +19,7 @@ from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError
+from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.telemetry.events import DebugMessage, to_records
@@ -933,6 +934,23 @@ async def test_has_key_sees_the_names_and_holes_of_an_array(make_palette, stored
     ]
     async with make_palette().run(entries) as flow:
         assert sum("payload" in msg for msg in await flow.ask("f", stored)) == count
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("delay", ["0", "1000 / 0", "-5", "'x'"])
+async def test_a_delay_that_is_no_positive_number_is_one_millisecond(make_palette, delay):
+    code = f"""let order = 'a';
+      setTimeout(() => {{ order += 'b' }}, 1);
+      setTimeout(() => {{ node.send({{payload: order}}) }}, {delay})"""
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        assert not flow.run.engines()
+        assert (await flow.ask("f"))[0]["payload"] == "ab"
+
+
+def test_an_invalid_date_is_displayed_by_its_text():
+    date = ObjectValue("date")
+    date.held = [None, "Invalid Date", None]
+    assert (date.for_display(), date.for_json()) == ("Invalid Date", None)
 
 
 @pytest.mark.asyncio

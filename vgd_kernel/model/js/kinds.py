@@ -159,7 +159,8 @@ class ObjectValue(dict[str, Any]):
             return dict(self.held)
         if self.kind in ("map", "set"):
             return self.held
-        return self.text() if self.kind == "regexp" else self.for_json()
+        is_invalid_date = self.kind == "date" and self.held[2] is None
+        return self.text() if self.kind == "regexp" or is_invalid_date else self.for_json()
 
 
 _EXACT = 0

@@ -1,5 +1,10 @@
 // Timers for function nodes. The host schedules them on the run's clock.
 
+// As in Node.js, a delay that is too short or not a finite number is 1 ms.
+function delayOf(value) {
+  const delay = Number(value);
+  return delay >= 1 && delay < Infinity ? delay : 1;
+}
 function timer(self, call, delay, args, repeat) {
   const id = ++timers,
     func = call,
@@ -17,7 +22,7 @@ function timer(self, call, delay, args, repeat) {
     };
   const begin = () => {
     calls.set(id, entry);
-    self.op('t', id, Math.max(Number(delay) || 0, repeat ? 1 : 0), repeat);
+    self.op('t', id, delay, repeat);
   };
   begin();
   return new Timeout(id, begin);
@@ -72,14 +77,14 @@ const cancel = timer => {
 // The Node.js timer functions.
 const promised_ = util.promisify.custom;
 function timersOf(self) {
-  const later = (call, delay, ...args) => timer(self, call, delay, args, false);
+  const later = (call, delay, ...args) => timer(self, call, delayOf(delay), args, false);
   later[promised_] = (delay, value) =>
     new Promise(resolve => {
       later(resolve, delay, value);
     });
   return {
     setTimeout: later,
-    setInterval: (call, delay, ...args) => timer(self, call, delay, args, true),
+    setInterval: (call, delay, ...args) => timer(self, call, delayOf(delay), args, true),
     setImmediate: (call, ...args) => timer(self, call, 0, args, false),
     clearTimeout: cancel,
     clearInterval: cancel,
