@@ -57,7 +57,7 @@ _TYPES = {
     "": "Auto-detect",
     "text": "Text",
     "number": "Number",
-    "integer": "Integer, with a warning otherwise",
+    "integer": "Integer (warns of fractions)",
     "float": "Number, always a float",
     "decimal(18,2)": "Exact decimal: decimal(18,2)",
     "date": "Date",
