@@ -226,3 +226,21 @@ def test_maps_are_written_after_a_merge_in_python():
     result, _ = outcome(Flow().read_table("in.parquet").python(merge))
     assert result.to_pylist() == table.to_pylist()
     assert result["map"].type == kind
+
+
+@pytest.mark.parametrize(
+    ("cell", "kind", "scale"),
+    [
+        (Decimal(350_000_000), pa.decimal128(18, 2), 30),
+        (350_000_000, pa.int64(), 30),
+        (Decimal(4 * 10**20), pa.decimal128(38, 0), 18),
+    ],
+)
+def test_decimals_do_not_wrap_around_when_they_get_more_places(cell, kind, scale, is_streamed):
+    large, fine = pa.array([cell], kind), pa.array([Decimal("0.5")], pa.decimal128(38, scale))
+    parquet.write_table(pa.table({"a": large, "b": fine}), "in.parquet")
+    for formula in ("coalesce(a, b)", "max(a, b)"):
+        result, _ = outcome(Flow().read_table("in.parquet").add_column("r", formula))
+        assert result["r"].to_pylist() == [cell]
+    objects = pd.DataFrame({"a": pd.Series([Decimal(cell)], dtype=object)})
+    assert to_arrow(objects)["a"].to_pylist() == [cell]

@@ -16,6 +16,8 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._helpers.decimals import cast_checked
+
 ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
 """The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats.
@@ -216,7 +218,7 @@ def _with_usual_scale(decimals: Any) -> Any:
     import pyarrow as pa
 
     try:
-        return decimals.cast(pa.decimal128(38, 18))
+        return cast_checked(decimals, pa.decimal128(38, 18))
     except pa.ArrowInvalid:
         return decimals.cast(_widened(decimals.type))
 

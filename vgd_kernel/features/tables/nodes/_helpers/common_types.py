@@ -17,6 +17,7 @@ import pandas as pd
 from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import STRING_TYPES, as_objects
 from vgd_kernel.features.tables.nodes._helpers.decimals import (
+    cast_checked,
     common_digits,
     decimal_digits,
     decimal_floats,
@@ -102,9 +103,7 @@ def as_type(values: Any, dtype: Any) -> Any:
         import pyarrow as pa
 
         array = pa.array(values)
-        if values.dtype.kind in "iu" and dtype.kind == "O":
-            array = array.cast(pa.decimal128(20))
-        cast = array.cast(dtype.pyarrow_dtype)
+        cast = cast_checked(array, dtype.pyarrow_dtype)
         if array.type.num_fields and not cast.cast(array.type).equals(array):
             raise ValueError("nested values would change")
         return pd.Series(pd.arrays.ArrowExtensionArray(cast), values.index)

@@ -34,15 +34,27 @@ def common_digits(*columns: Any) -> Any:
     return min(38, max(precision - own for precision, own in digits) + scale), scale
 
 
+def cast_checked(array: Any, kind: Any) -> Any:
+    """Cast an Arrow array. Arrow's own cast can wrap around when it adds decimal places."""
+    import pyarrow as pa
+
+    own = array.type
+    if pa.types.is_integer(own) and pa.types.is_decimal(kind):
+        array = array.cast(own := pa.decimal128(20))
+    is_rescaled = pa.types.is_decimal128(own) and pa.types.is_decimal128(kind)
+    if is_rescaled and own.precision - own.scale + kind.scale > 38:
+        array = array.cast(pa.decimal256(76, kind.scale))
+    return array.cast(kind)
+
+
 def cast_decimals(values: Any, digits: Any, index: Any) -> Any:
     """Return a column or an Arrow array as decimals of a precision and scale, if all values fit."""
     import pyarrow as pa
 
     try:
         array = values if isinstance(values, pa.Array | pa.ChunkedArray) else pa.array(values)
-        if pa.types.is_integer(array.type):
-            array = array.cast(pa.decimal128(20))
-        return pd.Series(pd.arrays.ArrowExtensionArray(array.cast(pa.decimal128(*digits))), index)
+        cast = cast_checked(array, pa.decimal128(*digits))
+        return pd.Series(pd.arrays.ArrowExtensionArray(cast), index)
     except (ValueError, TypeError):
         return None
 
