@@ -244,3 +244,11 @@ def test_decimals_do_not_wrap_around_when_they_get_more_places(cell, kind, scale
         assert result["r"].to_pylist() == [cell]
     objects = pd.DataFrame({"a": pd.Series([Decimal(cell)], dtype=object)})
     assert to_arrow(objects)["a"].to_pylist() == [cell]
+
+
+def test_large_amounts_are_rounded_up_only_from_half_a_cent(is_streamed):
+    amounts = [123456789012.345, 987654321098.765, 512345678901.2348, 84033613445.37497]
+    parquet.write_table(pa.table({"a": amounts}), "in.parquet")
+    result, _ = outcome(Flow().read_table("in.parquet").add_column("r", "round(a, 2)"))
+    rounded = [123456789012.35, 987654321098.77, 512345678901.23, 84033613445.37]
+    assert result["r"].to_pylist() == rounded

@@ -248,7 +248,8 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False, mode: s
     up, down = 10.0 ** max(digits, 0), 10.0 ** max(-digits, 0)
     scaled = abs(numbers) * up / down
     fraction, whole = np.modf(scaled)
-    is_tie = abs(fraction - 0.5) <= scaled * 2.0**-51
+    is_tie = abs(fraction - 0.5) <= np.minimum(scaled * 2.0**-51, 2.0**-9)  # apart from noise
+    is_tie |= (whole + 0.5) * down / up == abs(numbers)
     whole += np.where(is_tie, whole % 2 if half_even else 1, fraction > 0.5)
     result = np.copysign(whole * down / up, numbers) + 0.0
     result[scaled >= 1e14] = [float(exact(value)) for value in numbers[scaled >= 1e14]]

@@ -46,8 +46,9 @@ def round_half_up(numbers: pl.Expr, digits: int) -> pl.Expr:
     """Round like the pandas helper ``round_decimal``, where the result has up to 14 digits."""
     scaled = numbers.abs() * 10.0**digits
     whole = scaled.floor()
-    whole += (scaled - whole - 0.5 >= scaled * -(2.0**-51)).cast(pl.Float64)
-    return _unsigned_zero(divide(whole, pl.lit(10.0**digits)) * numbers.sign())
+    noise, scale = (scaled * 2.0**-51).clip(upper_bound=2.0**-9), pl.lit(10.0**digits)
+    is_up = (scaled - whole - 0.5 >= -noise) | (divide(whole + 0.5, scale) == numbers.abs())
+    return _unsigned_zero(divide(whole + is_up.cast(pl.Float64), scale) * numbers.sign())
 
 
 def _unsigned_zero(numbers: pl.Expr) -> pl.Expr:
