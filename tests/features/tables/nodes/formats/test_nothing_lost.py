@@ -89,6 +89,7 @@ def test_the_type_day_gives_each_row_its_local_day() -> None:
         ("model,36,38,40\nA,5,2,1\nB,0,3,4", {"38": 2}, "may be data"),
         ("# of items,price\n1,2\n3,4", {"# of items": 1}, ""),
         ("Scan,Monday, 9:00\nx,y\n1,2\n3,4", {"x": 1}, "Skipped above"),
+        ("A,,\nB,1,2\nB,3,4\nB,5,6", {"column 1": "B"}, "Skipped above"),
         ('"a","b"\n"r",1,2\n"s",3,4', {"column 1": "r", "a": 1}, "row names"),
         ("id,b\n1,2,x\n2,4,y", {"id": 1, "column 3": "x"}, "extra cells were kept"),
         ('a,b\n"Big" Joe,1\nAnn,2', {"b": 1}, "misplaced quote"),

@@ -90,7 +90,8 @@ def find_header(
     is_guessed = options.header_row is None
     if above := [row for row in rows[:start] if filled(row)]:
         text = f"Skipped above the table: {rows_summary(above)}."
-        if is_guessed and _may_be_table(rows[:start], names, rows[end:]):
+        is_sparse_row = not height and len(above[-1]) >= len(names) and not is_comment(above[-1])
+        if is_guessed and (is_sparse_row or _may_be_table(rows[:start], names, rows[end:])):
             reading.warnings.append(f'{text} Set "Header row" to confirm or change this.')
         else:
             reading.notes.append(text)
