@@ -9,7 +9,9 @@ import sys
 import termios
 from typing import Any
 
+import nbformat
 import pytest
+from nbclient import NotebookClient
 
 from vgd_kernel.cli import progress
 from vgd_kernel.features.jobs.cli import progress as watching
@@ -88,3 +90,10 @@ def test_a_run_of_a_job_is_waited_for_and_its_progress_shown(
     done = watching.watch_run(Server(), "j", "r", timeout_s=9)  # type: ignore[arg-type]
     assert done["state"] == "succeeded"
     assert shown == [(0, None, "queued"), (3, 12, "cell 4: fit")]
+
+
+@pytest.mark.integration
+def test_a_finished_bar_leaves_no_widget_in_a_notebook(tmp_path) -> None:
+    notebook = nbformat.v4.new_notebook(cells=[nbformat.v4.new_code_cell(SCRIPT.format(after_s=0))])
+    NotebookClient(notebook, resources={"metadata": {"path": tmp_path}}).execute()
+    assert [output.data for output in notebook.cells[0].outputs] == [{}]

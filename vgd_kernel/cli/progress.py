@@ -61,6 +61,8 @@ class Progress:
         if kind is None and self._bar.total:  # a notebook would leave an incomplete
             self._bar.n = self._bar.total  # bar on screen, in red
         self._bar.close()
+        if kind is None and self._bar.output:  # a closed widget is an error in a reopened notebook
+            self._bar.output.update({}, raw=True)
 
 
 def _bar(**options: Any) -> Any:
@@ -75,6 +77,12 @@ def _bar(**options: Any) -> Any:
     # tqdm takes any process that has imported ipykernel for a notebook, and prints the widget
     is_widget = hasattr(shell, "kernel") and auto.notebook_tqdm.__module__ == "tqdm.notebook"
     # tqdm's own lock would fix multiprocessing's start method, and its monitor thread would stay
-    own = {"_lock": threading.RLock(), "monitor_interval": 0}
-    bar = type("Bar", (auto.tqdm if is_widget else tqdm,), own)
-    return bar(**options, leave=False, disable=False if is_widget else None)  # None: on a terminal
+    own = {"_lock": threading.RLock(), "monitor_interval": 0, "output": None}
+    kind = type("Bar", (auto.tqdm if is_widget else tqdm,), own)
+    if not is_widget:
+        return kind(**options, leave=False, disable=None)  # None: only on a terminal
+    from IPython.display import display
+
+    bar = kind(**options, leave=False, disable=False, display=False)
+    bar.output = display(bar.container, display_id=True)
+    return bar
