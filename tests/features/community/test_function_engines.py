@@ -18,9 +18,11 @@ from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.errors import FlowInvalidError
+from vgd_kernel.model.errors import FlowInvalidError, ThrownError
 from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_json_text
+from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
@@ -1033,3 +1035,23 @@ async def test_a_debug_record_shows_a_function_without_an_error(make_palette):
         node="d", name="", msg=msg, value=msg["payload"], property="payload", time_s=0
     )
     assert [record["value"] for record in to_records(event)] == [{"f": "[function]"}]
+
+
+@pytest.mark.asyncio
+async def test_a_join_in_python_keeps_the_digits_of_big_integers(make_palette, tmp_path):
+    make = "return [[0n, 1n].map(n => ({topic: 81985529216486895n + n, payload: Number(n)}))]"
+    join = JOIN | {"id": "j", "build": "object", "key": "topic", "count": "2", "wires": [["out"]]}
+    entries = [FUNCTION | {"func": make, "wires": [["j"]]}, join]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        [msg] = await flow.ask("f")
+    assert msg["payload"] == {"81985529216486895": 0, "81985529216486896": 1}
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("template", ["{{payload.kw}}", "{{#payload}}{{kw}}{{/payload}}"])
+async def test_a_python_node_refuses_to_read_the_getter_of_a_class(make_palette, template):
+    make = "class Meter { get kw() { return 2 } }; return {payload: new (class extends Meter {})()}"
+    async with make_palette().run([FUNCTION | {"func": make, "wires": [["out"]]}]) as flow:
+        [msg] = await flow.ask("f")
+    with pytest.raises(ThrownError, match='"kw" is a getter'):
+        compile_template(template, lambda name: UNDEFINED)(msg)

@@ -7,7 +7,7 @@ Node-RED: a Map is an object without properties, and a typed array has its indic
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, ClassVar, NoReturn
 from weakref import finalize
 
@@ -90,6 +90,7 @@ class ObjectValue(dict[str, Any]):
         is_whole: Whether ``lent`` is the object itself.
         own_text: The result of an instance's ``toString``, until a property is set here.
         own_json: Likewise its JSON text, if it has a ``toJSON`` method.
+        getters: The names of the getters of an instance's class.
         is_clone: It must not become the original object again.
     """
 
@@ -97,6 +98,7 @@ class ObjectValue(dict[str, Any]):
     subclass: Lent | None = None
     own_text: str | None = None
     own_json: str | None = None
+    getters: Sequence[str] = ()
 
     def __init__(
         self, kind: str, *, name: str = "", lent: Lent | None = None, is_whole: bool = False
@@ -128,13 +130,23 @@ class ObjectValue(dict[str, Any]):
         result = ObjectValue(self.kind, name=self.name, lent=self.lent, is_whole=self.is_whole)
         memo[id(self)] = result
         result.own_text, result.own_json, result.is_clone = self.own_text, self.own_json, True
-        result.subclass = self.subclass
+        result.subclass, result.getters = self.subclass, self.getters
         result.held = clone_value(self.held, memo)
         result.update((key, clone_value(item, memo)) for key, item in self.items())
         return result
 
     def inherited(self, name: str) -> Any:
-        """Return the size of a Map or Set, or the length of a typed array; otherwise UNDEFINED."""
+        """Return the size of a Map or Set, or the length of a typed array; otherwise UNDEFINED.
+
+        Raises:
+            ThrownError: It is a getter, which cannot run on a copy.
+        """
+        if name in self.getters:
+            raise ThrownError(
+                f'"{name}" is a getter of {self.name or "an object"}, which this node cannot call. '
+                "In the function node, copy its value to a property of the message",
+                kind="TypeError",
+            )
         if name == "size" and self.kind in ("map", "set"):
             return len(self.held)
         return len(self) if name == "length" and self.is_array else UNDEFINED

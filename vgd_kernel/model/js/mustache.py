@@ -166,9 +166,7 @@ def _find(view: Any, keys: tuple[str, ...]) -> tuple[bool, Any]:
     if len(keys) == 1:
         if view is None:  # an item of a list
             raise ExpressionError(f"Cannot read properties of null (reading '{keys[0]}')")
-        value = view.get(keys[0], UNDEFINED) if isinstance(view, Mapping) else UNDEFINED
-        if value is UNDEFINED and isinstance(view, list):
-            value = paths.read(view, keys[0])
+        value = paths.read(view, keys[0]) if isinstance(view, (Mapping, list)) else UNDEFINED
         return value is not UNDEFINED, value
     for key in keys:
         if view is None or view is UNDEFINED:

@@ -140,7 +140,7 @@ def number_text(number: float) -> str:
     >>> number_text(3.0), number_text(1e21), number_text(1e-7), number_text(0.1)
     ('3', '1e+21', '1e-7', '0.1')
     """
-    if isinstance(number, int) and abs(number) < _SAFE:
+    if isinstance(number, int) and (abs(number) < _SAFE or isinstance(number, BigInt)):
         return str(number)
     number = float(number)
     if math.isnan(number):

@@ -65,7 +65,7 @@ class Form(IntEnum):
     MAP = 19  # key, value, key, value, and last its properties, if any
     REGEXP = 20  # source, flags
     TYPED = 21  # name of the class, items
-    INSTANCE = 22  # Node.js's number, class name, text, JSON (back: is a clone), properties
+    INSTANCE = 22  # number, class name, text, JSON (back: is a clone), getters…, properties
     LENT = 23  # Node.js's number, typeof, text
     HELD = 24  # Python's number, name of the class, properties or nil
     ARRAY = 25  # length, properties; for an array with holes or named keys
@@ -244,7 +244,7 @@ class Codec:
                 return self._held.get(head[0], None if parts is None else {})
             case Form.INSTANCE:
                 value = ObjectValue("instance", name=head[1], lent=self._borrow(Lent, head[0], ""))
-                value.own_text, value.own_json = head[2:]
+                value.own_text, value.own_json, *value.getters = head[2:]
                 return value
             case Form.LENT if head[1] == "object":
                 lent = self._borrow(Lent, head[0], head[2])

@@ -68,6 +68,14 @@ function isSubclassed(value, prototype) {
   return !Function.prototype.toString.call(type).endsWith('{ [native code] }'); // of any realm
 }
 
+/** The names of inherited getters. They are not called, because that may have effects. */
+function getters(value) {
+  const prototype = Object.getPrototypeOf(value);
+  if (!prototype || !Object.getPrototypeOf(prototype)) return [];
+  const own = Object.entries(Object.getOwnPropertyDescriptors(prototype));
+  return [...own.filter(([, each]) => each.get).map(([name]) => name), ...getters(prototype)];
+}
+
 function attempt(call) {
   try {
     return call() ?? null;
@@ -181,7 +189,7 @@ class Packer extends Writer {
 
   instance(value, depth) {
     const name = String(value.constructor?.name ?? '');
-    this.form(INSTANCE, this.lend(value), name, ...this.conversions(value));
+    this.form(INSTANCE, this.lend(value), name, ...this.conversions(value), ...getters(value));
     return this.properties(value, depth);
   }
 
