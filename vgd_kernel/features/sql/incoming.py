@@ -278,7 +278,7 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         try:
             is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
             first, type = None if is_arrow else _first_object(cells), None
-            if isinstance(first, time | list | dict):
+            if isinstance(first, datetime | time | list | dict):
                 cells = offsets_as_text(cells) or cells
             elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
                 cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18

@@ -416,6 +416,8 @@ def frame_of(
             series[name] = pd.Series(spans, dtype="timedelta64[us]")
         elif column.null_count and (types.is_integer(column.type) or types.is_boolean(column.type)):
             series[name] = arrow_columns.from_arrow(pyarrow.table({name: column}))[name]
+        elif column.type == pyarrow.time64("ns"):  # Python's times have no nanoseconds
+            series[name] = pd.Series(pd.arrays.ArrowExtensionArray(column))
         elif arrow_columns.has_far_dates(column):
             raise SqlError(f'Column "{name}" has dates outside years 1 to 9999. CAST it AS TEXT.')
         elif types.is_nested(column.type):  # in the form that `as_declared` recognizes

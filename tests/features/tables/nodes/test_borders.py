@@ -252,3 +252,58 @@ def test_large_amounts_are_rounded_up_only_from_half_a_cent(is_streamed):
     result, _ = outcome(Flow().read_table("in.parquet").add_column("r", "round(a, 2)"))
     rounded = [123456789012.35, 987654321098.77, 512345678901.23, 84033613445.37]
     assert result["r"].to_pylist() == rounded
+
+
+@pytest.mark.parametrize(
+    ("cell", "is_rounded"),
+    [
+        ("1234567890.12345678", True),
+        ("1234567890123.4567", True),
+        ("98765432.98765432", True),
+        ("1234567890.1234567", False),  # as Python writes a float
+        ("1234567890.0999999", False),  # as %.17g does
+        ("1234567890.12500000", False),
+    ],
+)
+def test_a_decimal_in_a_csv_file_is_not_rounded_silently(cell, is_rounded, is_streamed):
+    rows = "1,2.5\n" * 100_000
+    Path("in.csv").write_text(f"id,amount\n{rows}2,{cell}\n{rows}")
+    result, log = outcome(Flow().read_table("in.csv").filter_rows("id = 2"))
+    assert result["amount"].to_pylist() == [float(cell)]
+    assert ('Column "amount" was rounded' in log) == is_rounded
+
+
+@pytest.mark.parametrize("month", [1, 2])
+def test_a_file_that_contradicts_its_partition_is_reported(month, is_streamed):
+    Path("in/month=01").mkdir(parents=True)
+    months = [1] * 5000 + [month] + [1] * 5000
+    parquet.write_table(pa.table({"month": months}), "in/month=01/a.parquet")
+    result, log = outcome(Flow().read_table("in"))
+    assert result["month"].to_pylist() == months
+    assert ("differs from its partition's name" in log) == (month == 2)
+
+
+def test_tables_in_subfolders_are_not_skipped_silently(is_streamed):
+    for name in ("in/a.parquet", "in/2024/01/b.parquet", "in/_temporary/c.parquet"):
+        Path(name).parent.mkdir(parents=True, exist_ok=True)
+        parquet.write_table(pa.table({"name": [name]}), name)
+    Path("in/empty").mkdir()
+    result, log = outcome(Flow().read_table("in"))
+    assert result["name"].to_pylist() == ["in/a.parquet"]
+    assert 'The tables in subfolders were not read: "2024".' in log
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_timestamps_with_and_without_a_zone_keep_their_clock_times(step):
+    texts = ["2024-01-01 10:00:00+02:00", None, "2024-01-01 23:00:00"][::step]
+    cells = pd.Series([x and datetime.datetime.fromisoformat(x) for x in texts], dtype=object)
+    result, log = outcome(Flow().notebook_variable(pd.DataFrame({"at": cells})))
+    assert result["at"].to_pylist() == texts
+    assert 'Column "at" was written as text' in log
+
+
+def test_a_time_of_day_keeps_its_nanoseconds_in_duckdb():
+    table = pa.table({"at": pa.array([36_000_123_456_789, None], pa.time64("ns"))})
+    parquet.write_table(table, "in.parquet")
+    node = Flow().read_table("in.parquet").sql("FROM payload", engine="duckdb", output="dataframe")
+    assert outcome(node)[0]["at"].equals(table["at"])

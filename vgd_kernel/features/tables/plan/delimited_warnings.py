@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Callable, Iterator
+from functools import partial
 
 import polars as pl
 import pyarrow as pa
@@ -22,18 +23,27 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
 from vgd_kernel.features.tables.nodes._formats.delimited import NOT_A_NUMBER
 from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
-from vgd_kernel.features.tables.nodes._formats.numbers import count, matches, spelling_styles
-from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
+from vgd_kernel.features.tables.nodes._formats.numbers import (
+    count,
+    matches,
+    rounded_cell,
+    spelling_styles,
+)
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, quoted
 from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
+from vgd_kernel.features.tables.plan.files import NotScannedError
 
 _MAX_WORD_BYTES = 1000
 """With longer lists of a column's words, the matcher's states no longer fit in its cache."""
 
 
-def float_pattern(decimal: str, style: int | str = "", *, has_zeros: bool = True) -> str:
+def float_pattern(
+    decimal: str, style: int | str = "", *, has_zeros: bool = True, is_usual: bool = False
+) -> str:
     """Return the pattern of floats, or of those in one of the `spelling_styles`.
 
     They have at most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit.
+    The usual ones have at most 15 from 1e5 on, so `rounded_cell` need not look at them.
     """
 
     def fraction(most: int, zeros: str = "") -> str:
@@ -43,9 +53,10 @@ def float_pattern(decimal: str, style: int | str = "", *, has_zeros: bool = True
         digits = f"{zeros}[0-9]{{0,{most - 1}}}[{'1' if style else '0'}-9]"
         return f"[.](?:{'0|' * has_zeros}{digits})" if style == "pointed" else f"(?:[.]{digits})?"
 
+    places = [(14 if is_usual and more >= 5 else 16) - more for more in range(13)]
     forms = [
         f"0{fraction(17, '0*')}",
-        *(f"[1-9][0-9]{{{more}}}{fraction(16 - more)}" for more in range(13)),
+        *(f"[1-9][0-9]{{{more}}}{fraction(most)}" for more, most in enumerate(places)),
         *(() if style else ["[1-9][0-9]{13,14}(?:[.]0)?"]),
         "[1-9](?:[.][0-9]{1,16})?[eE](?:-[0-9]{1,2}|[+]?0?[0-9]|[+]?1[0-2])",
         "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
@@ -83,6 +94,11 @@ class CellChecks:
 
     def learn(self, block: pl.DataFrame) -> None:
         """Check the floats of a block of strings that has unusual cells, and update `usual`."""
+        for name in self._floats:
+            long = block[name].filter(block[name].str.len_bytes() > 16)
+            texts = _cells(long.str.replace(",", ".", literal=True))
+            if rounded_cell(texts, texts.cast(pa.float64())):
+                raise NotScannedError(f"{quoted(name)} has more digits than a float can hold")
         for name in (name for name in self._floats if name not in self._mixed):
             if name not in self._styles:
                 styles = spelling_styles(_cells(block[name]), self._decimal) or set()
@@ -92,10 +108,11 @@ class CellChecks:
             if name not in self.zeros and block[name].str.contains(r"[.,][0-9]*0$").any():
                 self.zeros[name] = zero_note(style)
             self.has_exact_digits |= isinstance(style, str) or name not in self.zeros
-            self.usual[name] = float_pattern(self._decimal, style, has_zeros=name in self.zeros)
+            usual = partial(float_pattern, self._decimal, is_usual=True)
+            self.usual[name] = usual(style, has_zeros=name in self.zeros)
             if block[name].str.contains(f"^(?:{_other_style(style, self._decimal)})$").any():
                 self._mixed.add(name)
-                del self.usual[name]
+                self.usual[name] = usual()
         for name, words in list(self._words.items()):
             shapes = block[name].drop_nulls().unique().str.replace_all("[0-9]", "0").unique()
             words.update(shapes.head(_MAX_WORD_BYTES + 1))

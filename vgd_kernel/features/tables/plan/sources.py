@@ -12,6 +12,7 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.partitions import contradicts
 from vgd_kernel.features.tables.nodes._formats.sources import local_sources
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.plan.delimited import scan_delimited
@@ -79,6 +80,10 @@ def _with_constants(
         return scan.frame, scan
     parts, own = [], scan.parts[0].collect_schema()
     for part, file in zip(scan.parts, files, strict=True):
+        for name, cell in (each for each in file.constants if each[0] in own):
+            values = part.select(pl.selectors.by_name(name)).drop_nulls().unique().head(2).collect()
+            if contradicts(values.to_series(), cell):
+                raise NotScannedError(f"{file.name} contradicts the name of its partition.")
         columns = {name: cell for name, cell in file.constants if name not in own}
         columns |= {options.file_column: pa.scalar(file.name)} if options.file_column else {}
         row = pl.DataFrame(pa.table({name: [cell] for name, cell in columns.items()}))

@@ -480,7 +480,7 @@ def type_column(column: Column, options: Options) -> TypedColumn:
         local = wall_clock(typed.values)
         typed.values = local.cast(pa.date32())
         if count(pc.not_equal(pc.floor_temporal(local, unit="day"), local)):
-            typed.rule.caveat = "has times of day, which were dropped. The type date keeps them"
+            typed.rule.caveat = "has times of day, which were dropped. Use date instead of day"
     else:
         typed.values = _as_floats(typed.values, may_round=True)
     return typed

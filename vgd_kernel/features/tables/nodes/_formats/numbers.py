@@ -33,6 +33,9 @@ _SET_TYPE = "Set the column type to text or number"
 _LARGE = 1e13
 """From here on, a float may not hold the cents."""
 
+_WIDE = 1e5
+"""From here on, 16 or 17 digits may be an exact decimal. Smaller ones with so many are floats."""
+
 _BARE_EXPONENT = r"^\d+[eE]\d+$"
 """``12E3`` may be a code. Programs write a sign or a fraction: ``1.2E4``, ``12E+03``."""
 
@@ -114,13 +117,17 @@ def has_prefix(texts: Any, pattern: str) -> bool:
 
 def rounded_cell(texts: Any, values: Any) -> str:
     """Return a cell that has more digits than its float holds; empty if there is none."""
-    suspects = []
-    if count(is_large := pc.greater_equal(pc.abs(values), _LARGE)):
+    suspects, magnitudes, sizes = [], pc.abs(values), pc.binary_length(texts)
+    if count(is_large := pc.greater_equal(magnitudes, _LARGE)):
         large = texts.filter(is_large)
         suspects.append(large.filter(matches(large, r"(?:\d\.?){16}|[eE]\+?\d{3}")))
-    if count(is_long := pc.greater(pc.binary_length(texts), 19)):
+    if count(is_long := pc.greater(sizes, 18)):
         long = texts.filter(is_long)
         suspects.append(long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}")))
+    if count(is_wide := pc.and_(pc.greater_equal(magnitudes, _WIDE), pc.greater(sizes, 16))):
+        wide, shortest = (x.filter(is_wide).cast(pa.large_string()) for x in (texts, values))
+        wide = wide.filter(pc.not_equal(pc.utf8_rtrim(wide, "0"), shortest))
+        suspects.append(wide.filter(matches(wide, r"^-?(?:\d\.?){15,}[1-9]0*$")))
     for cells in suspects:
         for cell in cells.cast(pa.large_string()).unique().to_pylist():
             if cell == f"{(number := float(cell)):.18e}":  # as NumPy writes it
@@ -193,9 +200,8 @@ def read_numbers(
             raise NotNumbersError(f"{reason}. {_SET_TYPE}")
         if is_large or not is_forced:
             advice = "To keep them, set the column type to text or decimal"
-            rule.caveat = (
-                f"was rounded to about 16 digits: {reason}. {advice if is_forced else _SET_TYPE}"
-            )
+            advice += "" if is_forced else "; to accept this, set it to number"
+            rule.caveat = f"was rounded to about 16 digits: {reason}. {advice}"
     if rule.is_percent:  # dividing would make 0.12300000000000001 of 12.3%
         shifted = shift(texts).cast(pa.float64())
         values = pc.if_else(matches(texts, "[eE]"), pc.divide(values, 100.0), shifted)

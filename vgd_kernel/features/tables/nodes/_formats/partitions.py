@@ -64,6 +64,13 @@ def value_text(value: Any) -> str | None:
     return None if value is None else str(value).lower() if type(value) is bool else str(value)
 
 
+def contradicts(values: Iterable[Any], key: Any) -> bool:
+    """Return whether a file's own values, without nulls, differ from its folder's Arrow scalar."""
+    own = key.as_py()
+    text = (value_text(own) or "").lstrip("0")  # the folder of the month 1 may be month=01
+    return any(value != own and str(value_text(value)).lstrip("0") != text for value in values)
+
+
 def folder_name(column: str, text: str | None) -> str:
     """Return the name of a partition's folder."""
     key = re.sub(r"^\.", "%2E", quote(column, safe=""))

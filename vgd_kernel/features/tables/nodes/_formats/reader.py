@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     listed,
     quoted,
 )
+from vgd_kernel.features.tables.nodes._formats.partitions import contradicts
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -40,7 +41,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     with_string_types,
 )
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows
-from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
+from vgd_kernel.features.tables.nodes._helpers.strings import is_nested, is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of, no_column
 from vgd_kernel.features.tables.nodes._warnings import pattern_of, summarize
 
@@ -249,13 +250,16 @@ def joined(parts: list[Part], options: Options) -> Reading:
     first, combined = parts[0][0], replace(parts[0][1], notes=[], warnings=[], files=[])
     names = list(parts[0][1].frame.columns)
     spellings = {_folded(name): name for name in names}
-    frames = []
+    frames, clashes = [], dict[str, str]()
     for source, part in parts:
         frame = part.frame
         if parts[1:] and len({_folded(name) for name in frame.columns}) == len(frame.columns):
             frame = frame.rename(columns=lambda name: spellings.get(_folded(name), name))
         if set(frame.columns) != set(names) and not options.joins_columns:
             raise _column_mismatch(source, list(frame.columns), first, names)
+        for key, value in source.constants:
+            if key in frame.columns and contradicts(_distinct(frame[key]), value):
+                clashes.setdefault(key, source.label)
         if own := {key: value for key, value in source.constants if key not in frame.columns}:
             cells = from_arrow(pa.table({key: pa.repeat(own[key], len(frame)) for key in own}))
             convert_columns(cells, own, options, Reading())
@@ -289,6 +293,11 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += _mixed_notations(parts)
+    combined.warnings += [
+        f"Column {quoted(key)} of {file} differs from its partition's name, and the file's values "
+        "were kept. To get both, rename the column or the folders."
+        for key, file in clashes.items()
+    ]
     combined.warnings[:0] = first.warnings
     for name in combined.frame.columns if frames[1:] else ():
         if (dtype := combined.frame[name].dtype).kind in "OU":
@@ -298,6 +307,11 @@ def joined(parts: list[Part], options: Options) -> Reading:
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]
     return combined
+
+
+def _distinct(column: pd.Series[Any]) -> Any:
+    cells = column.dropna()
+    return cells.astype(str) if is_nested(cells) else cells.drop_duplicates()
 
 
 def _by_file(remarks: list[tuple[str, list[str]]]) -> list[str]:

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, replace
 from difflib import get_close_matches
 from functools import partial
+from itertools import islice
 from pathlib import Path, PurePath, PurePosixPath
 from typing import IO, Any
 from urllib.parse import unquote, urlsplit
@@ -137,6 +138,8 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     if path.is_dir():
         top_level = (str(each) for each in path.iterdir() if each.is_file())
         names, warnings = _folder_tables(path, top_level, map(str, partition_files(path, guard)))
+        folders = (each for each in path.glob("*/") if guard.allows_path(each))
+        warnings += _skipped_folders({each.name: each.rglob("*") for each in folders})
     elif path.exists():
         raise TableError(f"{location} is a device or a pipe, not a file or folder.")
     else:
@@ -198,6 +201,17 @@ def _folder_tables(
         f"The folder has partitions, and only their tables were read. Skipped: {listed(strays)}. "
         "To choose the files, use a pattern such as folder/**/*.parquet or folder/*.csv.",
     )
+
+
+def _skipped_folders(contents: Mapping[str, Iterable[Path | str]]) -> tuple[str, ...]:
+    """Warn of the subfolders, other than partitions, that have tables among their first files."""
+    names = sorted(
+        name
+        for name, files in contents.items()
+        if not re.match(r"[._]|.*=", name) and _tables(map(str, islice(files, 100)))
+    )
+    advice = "To choose the files, use a pattern such as folder/**/*.parquet or folder/*.csv."
+    return (f"The tables in subfolders were not read: {listed(names)}. {advice}",) * bool(names)
 
 
 def _described(relatives: list[str], others: Iterable[str] = ()) -> list[tuple[str, Constants]]:
@@ -334,9 +348,18 @@ def _remote_names(system: Any, path: str) -> tuple[list[str], tuple[str, ...]]:
         is_folder = system.info(path)["type"] == "directory"
         if not is_folder:
             return [path], ()
-        folders = [x for x in system.ls(path, detail=False) if "=" in PurePosixPath(x).name]
+        entries = system.ls(path, detail=True)
+        folders = [x["name"] for x in entries if "=" in PurePosixPath(x["name"]).name]
         inner = (name for folder in folders for name in system.find(folder) if name != folder)
-        return _folder_tables(path, system.find(path, maxdepth=1), inner)
+        names, warnings = _folder_tables(path, system.find(path, maxdepth=1), inner)
+        contents = {
+            PurePosixPath(x["name"]).name: (
+                f for *_, files in system.walk(x["name"]) for f in files
+            )
+            for x in entries
+            if x["type"] == "directory" and x["name"].rstrip("/") != path.rstrip("/")
+        }
+        return names, warnings + _skipped_folders(contents)
     parents = filter(glob.has_magic, map(str, PurePosixPath(path).parents))
     base = next(filter(system.isdir, parents), "")
     matches = system.glob(glob.escape(base) + path.removeprefix(base), detail=True)

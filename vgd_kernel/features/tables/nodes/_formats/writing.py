@@ -75,7 +75,10 @@ _READ_ONLY_SUFFIXES = (".xls", ".xlsb", ".xlsm", ".ods")
 _NO_LABELS = "Row labels such as {} are not written. To keep them, call reset_index() first."
 
 _SET_TYPE = 'Set a type in "read table" or "clean table", or with CAST in "sql".'
-_AS_TEXT = "Column {} was written as text, because times of day in {} have no UTC offsets."
+_AS_TEXT = (
+    "Column {} was written as text, because {} has no type for times of day with UTC offsets, or "
+    "for timestamps with and without one."
+)
 
 _UPDATE_LOCK = threading.Lock()
 """Held while a file is read, changed and replaced, so that no node undoes another's work."""

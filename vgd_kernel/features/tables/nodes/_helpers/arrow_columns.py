@@ -164,16 +164,22 @@ def stored_nans(column: Any) -> Any:
 
 
 def offsets_as_text(cells: Any) -> list[Any]:
-    """Return Python objects with their times of day as text; [] unless one has a UTC offset.
+    """Return Python objects with their times as text; [] unless Arrow would change one.
 
-    Arrow's times would drop the offsets.
+    It drops the UTC offsets of times of day, and takes a timestamp without a zone for UTC if others
+    have one.
     """
     import pyarrow as pa
 
     try:
-        if "time64" not in str(pa.infer_type(cells, from_pandas=True)):
-            return []
+        kind = str(pa.infer_type(cells, from_pandas=True))
     except (pa.ArrowException, TypeError, OverflowError):  # the conversion will report it
+        return []
+    if kind.startswith("timestamp"):
+        moments = [cell if cell is not pd.NaT and hasattr(cell, "hour") else None for cell in cells]
+        is_mixed = len({each.tzinfo is None for each in moments if each}) > 1
+        return [each and str(each) for each in moments] if is_mixed else []
+    if "time64" not in kind:
         return []
     zones = []
 
