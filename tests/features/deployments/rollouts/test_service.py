@@ -114,6 +114,20 @@ async def test_a_good_canary_takes_over_without_losing_doubling_or_reordering(si
     assert handled(site.folder)[-1][2] == "new"
 
 
+async def test_a_key_changes_sides_only_after_a_slow_worker_has_handled_its_messages(site):
+    old, new = (numbered_flow(site.folder, name, rate=400, keys=200) for name in ("old", "new"))
+    for flow in (old, new):
+        flow[1]["vgd"] = {"placement": {"labels": {"site": "edge"}}}
+        flow[2]["vgd"] = {"placement": {"labels": {"site": "hall"}}}
+    slow = "def handle(msg):\n    import time; time.sleep(0.005 * (msg['payload'] < 1500))"
+    old[2]["code"] = old[2]["code"].replace("def handle(msg):", slow)
+    await site.deploy(old)
+    await site.has_handled("old", 50)
+    await site.deploy(new, "canary", duration_s=0.6, key="topic")
+    await site.has_handled("new", 50)
+    assert (await site.account()).late == 0
+
+
 async def test_a_bad_canary_is_taken_back_and_its_messages_are_handled_once(site):
     await site.deploy(site.flow("old"))
     await site.has_handled("old", 100)

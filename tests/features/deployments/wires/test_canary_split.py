@@ -19,7 +19,9 @@ class Sides:
     def __init__(self):
         self.order = []
         self.hands = {"home": [], "canary": []}  # messages, and what to call after them
-        self.shift = Shift(self, lambda msg: self.take("home", msg), self.handle, lambda: list)
+        self.shift = Shift(
+            self, lambda msg: self.take("home", msg), self.handle, lambda: list, lambda call: call()
+        )
 
     def take(self, side, msg):
         other = self.hands["canary" if side == "home" else "home"]

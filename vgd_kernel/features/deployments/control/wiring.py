@@ -37,6 +37,8 @@ def wiring_of(
     """
     partition = partition_of(copy)
     wiring: Json = {"out": [], "in": [], "senders": {}}
+    if split is not None and split.key:
+        wiring["acknowledges_end_to_end"] = True
     for crossing in crossings:
         if crossing.origin == partition and split is not None and is_shift(crossing):
             wiring["out"].append(_shifted(item.copies[copy], item, crossing, workers, split))

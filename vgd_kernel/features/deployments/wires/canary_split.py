@@ -12,6 +12,7 @@ import asyncio
 import zlib
 from collections import deque
 from collections.abc import Callable
+from functools import partial
 from typing import Any
 
 from vgd_kernel.features.deployments.canary import SLOTS
@@ -89,6 +90,7 @@ class Shift:
         keep: Send,
         handle: Callable[[Call, Call], None],
         press: Callable[[], Call],
+        when_delivered: Callable[[Call], None],
     ) -> None:
         """Start with all slots on the local side.
 
@@ -97,10 +99,12 @@ class Shift:
             keep: Sends a message to the local nodes.
             handle: Calls the first function, and the second once all that it sent is handled.
             press: Applies backpressure to the sources; returns the function that releases it.
+            when_delivered: Calls back once other workers have handled what the local nodes sent.
         """
         self._wire = wire
         self._local = _LocalSide(keep, handle)
         self._press = press
+        self._when_delivered = when_delivered
         self._ease: Call | None = None
         self._key: Callable[[Message], Any] | None = None
         self._turn = 0
@@ -146,8 +150,10 @@ class Shift:
             return
         self._moving = range(*sorted((self._slots, self._target_slots)))
         giver = self._local if self._target_slots > self._slots else self._wire
-        if not giver.when_settled(self._arrive):
-            self._arrive()
+        waits = giver is self._local and self._key is not None
+        arrive = partial(self._when_delivered, self._arrive) if waits else self._arrive
+        if not giver.when_settled(arrive):
+            arrive()
 
     def _arrive(self) -> None:
         """Complete a move toward the current target, once no moving slot has a message left."""

@@ -23,6 +23,7 @@ has stored them; see `vgd_kernel.engine.state.acknowledgements`.
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
@@ -84,7 +85,14 @@ class _Destination:
 
 
 class RunWires:
-    """The wires of one run; implements `vgd_kernel.model.distribution.wires.Wires`."""
+    """The wires of one run; implements `vgd_kernel.model.distribution.wires.Wires`.
+
+    Attributes:
+        acknowledges_end_to_end: A batch is acknowledged only after the next workers have handled
+            its results. During a canary, this tells a shift when a key can change sides.
+    """
+
+    acknowledges_end_to_end = False
 
     def __init__(self, exchange: Exchange, deployment: str, *, epoch: int, copy: int = 0) -> None:
         """Create the object without any wires.
@@ -221,7 +229,8 @@ class RunWires:
             handle(send, done)
 
         self._end_shift(id)
-        shift = Shift(self.wire(id, error), keep, handle, self._run.load(id).press)
+        press = self._run.load(id).press
+        shift = Shift(self.wire(id, error), keep, handle, press, self._when_delivered)
         channel = channel_to(self._channel(id), RECALLED + self._copy)
         self._shifts[id] = shift, self._exchange.receive(channel, take_back)
         shift.set_canary_slots(*self._canary_slots.get(id, (0, "")))
@@ -344,6 +353,9 @@ class RunWires:
                 messages = messages[repeats:]
             if done.has_incomplete:
                 messages = [msg for msg in messages if self._is_complete(id, msg)]
+        if self.acknowledges_end_to_end:  # it is not enough that a checkpoint has the messages
+            delivered = partial(self._when_delivered, done)
+            done = partial(self._run.after_handled, delivered, limit_s=math.inf)
         self.handle(partial(self._deliver, messages, self._ends[id]), done)
 
     def handle(self, send: Callable[[], None], done: Callable[[], None]) -> None:
@@ -393,6 +405,16 @@ class RunWires:
         if shifts:
             onward += [shift.when_safe for shift, _ in self._shifts.values()]
         if not when_all(onward, done):
+            done()
+
+    def _when_delivered(self, done: Callable[[], None]) -> None:
+        """Call back once the next workers have acknowledged everything sent so far.
+
+        It leaves out wires to a canary, and those in a cycle, which would wait for this worker.
+        """
+        ids = self._wires.keys() - self._shifts.keys()
+        onward = (id for id in ids if not self._destinations.get(id, _Destination()).looped)
+        if not when_all((self._wires[id].when_settled for id in onward), done):
             done()
 
     def leave(self, id: str) -> None:

@@ -41,6 +41,7 @@ class HostedWires:
     def apply_wiring(self, wiring: Mapping[str, Any]) -> None:
         """Set up the outgoing wires. Call it before the nodes that use them start."""
         self.senders = wiring["senders"]
+        self.wires.acknowledges_end_to_end = wiring.get("acknowledges_end_to_end", False)
         for out in wiring["out"]:
             self.wires.route_to(
                 crossing_of(out["crossing"]),
