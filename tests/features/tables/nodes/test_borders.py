@@ -307,3 +307,33 @@ def test_a_time_of_day_keeps_its_nanoseconds_in_duckdb():
     parquet.write_table(table, "in.parquet")
     node = Flow().read_table("in.parquet").sql("FROM payload", engine="duckdb", output="dataframe")
     assert outcome(node)[0]["at"].equals(table["at"])
+
+
+@pytest.mark.parametrize(
+    ("name", "key", "is_replaced"),
+    [
+        ("03", 3, True),
+        ("19.0", 19, True),
+        ("2024-03-01 00%3A00%3A00", datetime.date(2024, 3, 1), True),
+        ("2024-03-01 05%3A00%3A00+00", pd.Timestamp("2024-03-01 06:00+01:00"), True),
+        ("a b", "a b", True),
+        ("03", "3", False),
+        ("2024-03-01 05%3A00%3A00", pd.Timestamp("2024-03-01"), False),
+    ],
+)
+def test_a_partition_is_replaced_however_its_folder_spells_the_key(name, key, is_replaced):
+    Path(f"lake/k={name}").mkdir(parents=True)
+    parquet.write_table(pa.table({"n": [1]}), f"lake/k={name}/data_0.parquet")
+    flow = Flow().notebook_variable(pd.DataFrame({"k": [key], "n": [2]}))
+    with flow.write_table("lake", partition_by=["k"], keep_partitions=True).flow.run() as run:
+        assert run.wait(60)
+    assert sorted(read_table("lake", Options()).frame["n"]) == ([2] if is_replaced else [1, 2])
+
+
+def test_lists_are_counted_beside_the_minimum_of_uuids():
+    ids = pa.array([bytes([n]) * 16 for n in (2, 1, 3)], pa.uuid())
+    table = pa.table({"g": [1, 1, 1], "tags": [["a"], ["b"], ["a"]], "id": ids})
+    parquet.write_table(table, "in.parquet")
+    rows = Flow().read_table("in.parquet")
+    result, _ = outcome(rows.group_rows("g", n=col("tags").n_unique(), low=col("id").min()))
+    assert result.to_pylist() == [{"g": 1, "n": 2, "low": "01010101-0101-0101-0101-010101010101"}]

@@ -6,10 +6,11 @@ import contextlib
 import itertools
 import re
 import tempfile
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
+from urllib.parse import unquote
 
 import pandas as pd
 import pyarrow as pa
@@ -22,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
     NULL,
     folder_name,
     is_partitioned,
+    key_value,
     typed_values,
     value_text,
 )
@@ -158,15 +160,22 @@ def _declared_kind(column: pd.Series[Any]) -> str:
     return column.dtype.name if (kind := kind_of(column)) == "other" else kind
 
 
+def _identity(partition: Path, are_text: list[bool]) -> tuple[Any, ...]:
+    """Return the values of a partition's keys; only text depends on its spelling."""
+    texts = (unquote(part.partition("=")[2]) for part in partition.parts)
+    return tuple(x if is_text else key_value(x) for x, is_text in zip(texts, are_text, strict=True))
+
+
 def _partitions(
     batches: Iterable[pd.DataFrame],
     keys: tuple[str, ...],
     warnings: list[str],
-    others: Iterable[Path] = (),
+    others: Collection[Path] = (),
 ) -> Iterator[tuple[Path, pd.DataFrame]]:
     """Yield the folder and the other columns of each group of rows; warn of keys that change.
 
     ``others`` are the partitions that stay in the folder, whose values give an empty key its type.
+    Rows go to the one that has their keys, even if it spells them otherwise, as ``month=03`` does.
     """
     typed = {
         key
@@ -203,12 +212,16 @@ def _partitions(
         ]
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
+        are_text = [kind_of(frame[key]) == "text" for key in keys]
+        existing = {_identity(path, are_text): path for path in sorted(others)}
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
             own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
             cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
             for key, cell in zip(keys, cells, strict=True):
                 texts[key].add(cell)
-            yield Path(*map(folder_name, keys, cells)), rows.drop(columns=list(keys))
+            path = Path(*map(folder_name, keys, cells))
+            path = path if path in others else existing.get(_identity(path, are_text), path)
+            yield path, rows.drop(columns=list(keys))
     warnings += [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
         + ' Set its type in "read table".' * kind.isalpha()

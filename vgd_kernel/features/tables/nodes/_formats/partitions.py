@@ -5,6 +5,8 @@ from __future__ import annotations
 import datetime
 import re
 from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from decimal import Decimal
 from pathlib import PurePath
 from typing import Any
 from urllib.parse import quote, unquote
@@ -64,11 +66,21 @@ def value_text(value: Any) -> str | None:
     return None if value is None else str(value).lower() if type(value) is bool else str(value)
 
 
+def key_value(text: str | None) -> Any:
+    """Return a value that is equal for all spellings of a number, time, boolean or null."""
+    if text is None or text in (NULL, "NULL", ""):
+        return None
+    if re.fullmatch(r"-?\d+(?:\.\d*)?(?:[eE][-+]?\d{1,3})?", text, re.ASCII):
+        return Decimal(text)
+    with suppress(ValueError):
+        return datetime.datetime.fromisoformat(text)
+    return text.lower() if text.lower() in ("true", "false") else text
+
+
 def contradicts(values: Iterable[Any], key: Any) -> bool:
     """Return whether a file's own values, without nulls, differ from its folder's Arrow scalar."""
-    own = key.as_py()
-    text = (value_text(own) or "").lstrip("0")  # the folder of the month 1 may be month=01
-    return any(value != own and str(value_text(value)).lstrip("0") != text for value in values)
+    own = key_value(value_text(key.as_py()))
+    return any(key_value(value_text(value)) != own for value in values)
 
 
 def folder_name(column: str, text: str | None) -> str:

@@ -93,12 +93,14 @@ def spell_cells(values: Any) -> Any:
 
 
 def plain_keys(data: Any) -> Any:
-    """Return a column or table with Arrow's lists, structs and UUIDs as text, for grouping."""
+    """Return a column or table with lists, structs and Arrow's UUIDs as text, for grouping."""
     if isinstance(data, pd.DataFrame):
         return pd.DataFrame({name: plain_keys(each) for name, each in data.items()}, copy=False)
     if data.dtype == "float16":  # which pandas cannot index
         return data.astype("float32")
-    return spell_cells(data) if is_nested(data) or "arrow.uuid" in data.dtype.name else data
+    first = next(iter(data.dropna()), None) if data.dtype == object else None
+    has_parts = is_nested(data) or isinstance(first, list | dict | np.ndarray)
+    return spell_cells(data) if has_parts or "arrow.uuid" in data.dtype.name else data
 
 
 def is_nested(values: Any) -> bool:
