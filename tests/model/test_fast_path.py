@@ -225,3 +225,18 @@ def test_parts_that_may_be_undefined_matter_only_to_nodes_that_read_them():
 def test_a_core_node_before_a_function_can_differ_too(node, code, expected):
     source = {"type": "mqtt in", "wires": [["t1"]]}
     assert list(differences(tab(source, node | {"wires": [["t2"]]}, code))) == expected
+
+
+@pytest.mark.parametrize(
+    ("code", "is_lost"),
+    [
+        ("this.n = (this.n || 0) + 1", True),
+        ("if (msg.on) { this.n++ }", True),
+        ("return this.n === 1 ? msg : null", False),
+        ("class A { constructor() { this.n = 1 } }", False),
+        ("const a = {add(x) { this.n += x }}", False),
+    ],
+)
+def test_a_property_of_the_sandbox_is_named_as_lost_in_a_restart(code, is_lost):
+    texts = [text for text, _ in restart_losses({"id": "f", "type": "function", "func": code})]
+    assert texts == ["A restart does not restore this.n"] * is_lost

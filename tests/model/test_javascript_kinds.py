@@ -1,5 +1,6 @@
 from __future__ import annotations
 
+from datetime import UTC, datetime
 from typing import Any
 
 import pytest
@@ -58,3 +59,9 @@ def test_the_conversions_of_an_instance_last_until_it_is_changed() -> None:
     assert (to_text(copied), to_json_text([copied])) == ("21.5 C", "[21.5]")
     copied["raw"] = 1
     assert to_json_text(copied) == '{"raw":1}'
+
+
+@pytest.mark.parametrize(("microsecond", "end"), [(5000, ".005Z"), (5001, ".005001+00:00")])
+def test_an_exact_preview_prints_a_date_as_nodejs_does_if_it_can(microsecond, end) -> None:
+    moment = datetime(1970, 1, 1, 0, 0, 0, microsecond, UTC)
+    assert preview(moment, exact=True)["text"] == f"1970-01-01T00:00:00{end}"

@@ -648,13 +648,14 @@ async def test_python_nodes_convert_an_object_with_its_own_methods(make_palette,
         toString() { node.status({text: 'read'}); return 'meter' }
       }
       msg.payload = [new Meter(), {toJSON: () => 5}, new URL('mqtt://plant'), {toString: () => 'x'}]
+      msg.payload.push(new ArrayBuffer(1))
       return msg"""
     join = JOIN | {"id": "j", "build": "string", "count": "1", "wires": [["out"]]}
     entries = [FUNCTION | {"func": make, "wires": [["out", "j"]]}, join]
     async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
         objects, joined = [msg["payload"] for msg in await flow.ask("f")]
-    assert to_json_text(objects) == '["C",5,"mqtt://plant",{}]'
-    assert joined == "meter,[object Object],mqtt://plant,x"
+    assert to_json_text(objects) == '["C",5,"mqtt://plant",{},{}]'
+    assert joined == "meter,[object Object],mqtt://plant,x,[object ArrayBuffer]"
 
 
 @pytest.mark.asyncio

@@ -329,7 +329,10 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
     """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
-    if names := sorted(set(map("".join, _SETS_PROPERTY.findall(source)))):
+    names = list(map("".join, _SETS_PROPERTY.findall(source)))
+    if not re.search(r"\b(?:class|function)\b|[{,]\s*(?:[gs]et )?\w+\([^()]*\)\s*{", source):
+        names += re.findall(r"\b(this\.\w+)\s*(?:[-+|?]*=(?!=)|\+\+|--)", source)  # the sandbox
+    if names := sorted(set(names)):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
     names = sorted(set(_USES_KEY.findall(source)).difference(handles))

@@ -18,6 +18,8 @@ from vgd_kernel.model.message import UNDEFINED, clone_value
 _ADDRESS = "vgd_kernel.model.javascript_kinds"
 """Messages are pickled for Dask workers, and older ones have these classes at this path."""
 
+_TAGGED = ("ArrayBuffer", "DataView", "Promise", "SharedArrayBuffer", "WeakMap", "WeakSet")
+
 
 @pickled_as(_ADDRESS)
 class BigInt(int):
@@ -157,6 +159,8 @@ class ObjectValue(dict[str, Any]):
             return f"/{self.held[0]}/{self.held[1]}"
         if self.kind == "date":
             return str(self.held[1])
+        if self.is_whole and self.name in _TAGGED:
+            return f"[object {self.name}]"
         return {"map": "[object Map]", "set": "[object Set]"}.get(self.kind, self.own_text)
 
     def for_json(self) -> Any:

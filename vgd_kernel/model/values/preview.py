@@ -138,7 +138,10 @@ class _Preview:
             mime = picture_type(data)
             return {**summary, "mime": mime} if mime else summary
         if isinstance(value, (datetime.datetime, datetime.date, datetime.time)):
-            text = value.isoformat() if self.exact else str(to_jsonable(value))
+            is_utc = type(value) is datetime.datetime and value.tzinfo is datetime.UTC
+            is_javascript = is_utc and not getattr(value, "microsecond", 0) % 1000
+            is_exact = self.exact and not is_javascript
+            text = value.isoformat() if is_exact else str(to_jsonable(value))
             return {MARK: "date", "text": text}
         if self.exact and isinstance(value, Decimal):
             return {MARK: "number", "text": str(value)}
