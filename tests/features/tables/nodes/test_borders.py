@@ -337,3 +337,36 @@ def test_lists_are_counted_beside_the_minimum_of_uuids():
     rows = Flow().read_table("in.parquet")
     result, _ = outcome(rows.group_rows("g", n=col("tags").n_unique(), low=col("id").min()))
     assert result.to_pylist() == [{"g": 1, "n": 2, "low": "01010101-0101-0101-0101-010101010101"}]
+
+
+@pytest.mark.parametrize(
+    "times",
+    [
+        ["2024-06-01T18:00:00+09:00", "2024-06-01T10:00:00-07:00"],
+        ["2024-06-01T02:30:00Z", "2024-06-01T02:30:00.500Z"],
+        ["2024-10-27T02:30:00+02:00", "2024-10-27T02:10:00+01:00"],
+        ["2024-06-01T02:30:00", "2024-06-01 03:00:00"],
+        ["2024-06-01 02:30:00+01", "2024-06-01 03:00:00+01"],
+    ],
+)
+def test_timestamps_as_text_are_ordered_by_their_moments(times, is_streamed):
+    parquet.write_table(pa.table({"at": times[::-1]}), "in.parquet")
+    assert outcome(Flow().read_table("in.parquet").sort_rows("at"))[0]["at"].to_pylist() == times
+    latest, _ = outcome(Flow().read_table("in.parquet").group_rows(at=col("at").max()))
+    assert latest["at"].to_pylist() == times[1:]
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "at between '2024-01-01' and '2024-01-31'",
+        "at = '2024-01-31'",
+        "at < '2024-01-31 18:00:00'",
+        "at <= '2024-01-31T17:00:00+02:00'",
+    ],
+)
+def test_timestamps_as_text_are_compared_by_value(condition, is_streamed):
+    times = ["2024-01-31T15:00:00Z", "2024-02-01T01:00:00Z"]
+    parquet.write_table(pa.table({"at": times}), "in.parquet")
+    result, _ = outcome(Flow().read_table("in.parquet").filter_rows(condition))
+    assert result["at"].to_pylist() == times[:1]

@@ -85,7 +85,7 @@ def write_partitions(
                 target.parent.mkdir(parents=True, exist_ok=True)
                 targets[target] = Path(drafts, f".{len(targets)}{suffix}")
                 written = write(rows, str(targets[target]), own, publishing, options)
-                warnings += _conform(targets[target], model) if model else written
+                warnings += _conform(targets[target], model, style) if model else written
             for target, draft in targets.items():
                 replace_file(draft, target)
         written_folders = {target.parent for target in targets}
@@ -124,7 +124,7 @@ def _may_have_rows(path: Path) -> bool:
     return True
 
 
-def _conform(draft: Path, model: Path) -> list[str]:
+def _conform(draft: Path, model: Path, style: Style) -> list[str]:
     """Give a new Parquet file the types of an old one, where no value changes; warn of the rest."""
     from pyarrow import parquet
 
@@ -132,6 +132,7 @@ def _conform(draft: Path, model: Path) -> list[str]:
         old, new = ({x.name: x.type for x in parquet.read_schema(path)} for path in (model, draft))
     except pa.ArrowInvalid:  # the old file is damaged, which reading the folder reports
         return []
+    old = {name: kind for name, kind in old.items() if name not in style.partition_by}
     if old == new:
         return []
     with draft.open("rb") as file:

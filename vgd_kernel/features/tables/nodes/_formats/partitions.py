@@ -20,7 +20,7 @@ NULL = "__HIVE_DEFAULT_PARTITION__"
 _PARTITION = re.compile(r"([^=.][^=]*)=(.*)")
 _TYPES = {
     r"0|-?[1-9]\d*": pa.int64(), r"-?(?:0|[1-9]\d*)\.(?:0|\d{0,14}[1-9])": pa.float64(),
-    r"\d{4}-\d\d-\d\d": pa.date32(), r"\d{4}-\d\d-\d\d \d\d:\d\d:\d\d[.\d]*": pa.timestamp("us"),
+    r"\d{4}-\d\d-\d\d": pa.date32(), r"\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d[.\d]*)?": pa.timestamp("us"),
     "true|false": pa.bool_(), "True|False": pa.bool_(),
 }  # fmt: skip
 """The spellings that lose nothing in a type."""

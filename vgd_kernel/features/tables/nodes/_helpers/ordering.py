@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import numpy as np
@@ -38,35 +39,51 @@ def has_letter_codes(values: Any) -> bool:
     return bool(cells.str.fullmatch(r"[A-Za-z]\S*\d\S*|\d+[A-Za-z]").any())
 
 
-def order_kind(values: Any) -> str:
-    """Return how strings are ordered: as a "number", "date", "duration" or "text"."""
+def order_kind(values: Any, is_compared: bool = False) -> str:
+    """Return how strings are ordered: as a "number", "date", "duration" or "text".
+
+    Timestamps in one ISO notation count as text, unless they are compared with other values.
+    """
     if matching_share(values, r"\D{0,5}\d.*|.*\s\d.*") < 0.5:
         return "text"
     if is_numeric_text(values):
         return "number"
-    if matching_share(values, r"\d{4}-\d\d-\d\d.*|\d\d:\d\d:\d\d") == 1:
+    if matching_share(values, r"\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d") == 1:
         return "text"  # which gives the same order
+    if not is_compared and have_one_notation(values):
+        return "text"
     if matching_share(iso_dates(values), r"\d{4}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+)?") >= 0.5:
         return "date"
     return "duration" if is_clock_text(values) else "text"
 
 
-def time_values(values: Any, kind: str) -> Any:
-    """Return strings as local dates, or as durations."""
+def have_one_notation(values: Any) -> bool:
+    """Return whether all strings are ISO timestamps that differ only in their date and time."""
+    first = next((cell for cell in values.dropna().astype("string") if cell.strip()), "")
+    match = re.fullmatch(r"(\d{4}-\d\d-\d\d[ T][\d:.]+)(.*)", first.strip())
+    pattern = match and re.sub(r"\d", r"\\d", re.escape(match[1])) + re.escape(match[2])
+    return bool(pattern) and matching_share(values, str(pattern)) == 1
+
+
+def time_values(values: Any, kind: str, keeps_zone: bool = False) -> Any:
+    """Return strings as dates, by default in local time, or as durations."""
     if kind == "duration":
         return parse_durations(values)
     dates = iso_dates(values).astype("string")
-    return parse_times(dates.mask(dates.isin(["now", "today"]))).dt.tz_localize(None)
+    times = parse_times(dates.mask(dates.isin(["now", "today"])))
+    return times if keeps_zone else times.dt.tz_localize(None)
 
 
 def compare_text(left: Any, sign: str, right: Any) -> Any:
     """Compare strings with a column or a string; by value if both are numbers or times."""
-    kind, other = order_kind(left), pd.Series(right, index=left.index)
+    kind, other = order_kind(left, is_compared=True), pd.Series(right, index=left.index)
     if kind == "number" and is_numeric_text(other):
         return compare_exactly(plain_numbers(left), sign, plain_numbers(other))
-    if kind in ("date", "duration") and (times := time_values(other, kind)).count():
+    if kind in ("date", "duration") and (times := time_values(other, kind, True)).count():
         is_day = kind == "date" and isinstance(right, str) and ":" not in right
-        left, right = time_values(left, kind), times
+        left, right = time_values(left, kind, True), times
+        if kind == "date" and not (left.dt.tz and right.dt.tz):
+            left, right = left.dt.tz_localize(None), right.dt.tz_localize(None)
         left = left.dt.normalize() if is_day else left
     return apply_operator(left, sign, right).fillna(sign == "!=").astype(bool)
 
@@ -100,7 +117,7 @@ def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
     codes, distinct = values.astype("string").factorize()
     words = pd.Series(distinct)
     if (kind := order_kind(values)) in ("date", "duration"):
-        ranks = time_values(words, kind).factorize(sort=True)[0]
+        ranks = time_values(words, kind, True).factorize(sort=True)[0]
     elif kind == "number":
         strays, texts = 1 if has_letter_codes(words) else strays, plain_numbers(words)
         numbers = as_decimals(texts) if has_codes(texts) else parse_numbers(texts)

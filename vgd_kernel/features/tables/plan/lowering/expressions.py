@@ -143,7 +143,8 @@ class Translator:
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
-                self.checks.append(holds_words(self.value(left).name, is_ordered=False))
+                name = self.value(left).name
+                self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("make_dates"), parts):

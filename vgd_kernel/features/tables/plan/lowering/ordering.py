@@ -38,7 +38,7 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 
-def holds_words(name: str, *, is_ordered: bool = True) -> Check:
+def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False) -> Check:
     """Return a check that pandas does not take a text column for numbers or times."""
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
@@ -58,7 +58,8 @@ def holds_words(name: str, *, is_ordered: bool = True) -> Check:
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
         if may_be_values:
             values = evidence.fetch(column)[name]
-            if (kind := "date" if looks_like_dates(values) else order_kind(values)) != "text":
+            kind = "date" if looks_like_dates(values) else order_kind(values, is_compared)
+            if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
         return [text_order_warning(name)] if is_ordered and evidence.counts["spread"] else []
 
