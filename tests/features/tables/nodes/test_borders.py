@@ -4,6 +4,7 @@ import datetime
 import math
 from decimal import Decimal
 from pathlib import Path
+from urllib.parse import unquote
 
 import pandas as pd
 import pyarrow as pa
@@ -370,3 +371,23 @@ def test_timestamps_as_text_are_compared_by_value(condition, is_streamed):
     parquet.write_table(pa.table({"at": times}), "in.parquet")
     result, _ = outcome(Flow().read_table("in.parquet").filter_rows(condition))
     assert result["at"].to_pylist() == times[:1]
+
+
+def test_midnight_is_spelled_like_the_other_hours_of_a_partition_key():
+    def names(*times):
+        frame = pd.DataFrame({"k": pd.to_datetime(times, format="ISO8601"), "n": 1})
+        style = Style(partition_by=("k",), keeps_partitions=True)
+        write_partitions([frame], "lake", style, LocalPublishing(), Options())
+        return sorted(unquote(path.name) for path in Path("lake").iterdir())
+
+    first = ["k=2024-01-02 00:00:00", "k=2024-01-02 01:00:00"]
+    assert names("2024-01-02", "2024-01-02 01:00") == first
+    assert names("2024-01-03") == [*first, "k=2024-01-03 00:00:00"]
+
+
+def test_partitions_of_another_format_are_not_mixed_in():
+    Path("lake/k=1").mkdir(parents=True)
+    Path("lake/k=1/data_0.csv").write_text("n\n1\n")
+    frame, style = pd.DataFrame({"k": [1], "n": [2]}), Style(partition_by=("k",), appends=True)
+    with pytest.raises(TableError, match="has csv files, not parquet"):
+        write_partitions([frame], "lake", style, LocalPublishing(), Options())

@@ -64,6 +64,10 @@ def write_partitions(
             if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:
                 text = f"The folder is partitioned by {listed(keys)}. Choose these, in order."
                 raise TableError(text, field="partitionBy")
+        formats = {SUFFIXES[suffix_of(x.name)] for x in old if keeps_others and x.suffix != ".txt"}
+        if formats and format not in formats:
+            text = f"The folder has {min(formats)} files, not {format}. Choose their format."
+            raise TableError(text, field="format")
         models = (x for x in old if keeps_others and x.suffix == suffix and format == "parquet")
         model = min(models, default=None)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
@@ -161,6 +165,12 @@ def _declared_kind(column: pd.Series[Any]) -> str:
     return column.dtype.name if (kind := kind_of(column)) == "other" else kind
 
 
+def _has_times(column: pd.Series[Any]) -> bool:
+    """Return whether a column has timestamps other than midnight."""
+    times = column.dropna()
+    return times.dtype.name.startswith("datetime64") and bool((times != times.dt.normalize()).any())
+
+
 def _identity(partition: Path, are_text: list[bool]) -> tuple[Any, ...]:
     """Return the values of a partition's keys; only text depends on its spelling."""
     texts = (unquote(part.partition("=")[2]) for part in partition.parts)
@@ -185,6 +195,8 @@ def _partitions(
         if NULL not in part
     }
     texts, kinds = {key: set[str | None]() for key in keys}, dict[str, str]()
+    parts = (pair for path in others for pair in zip(keys, path.parts, strict=False))
+    timed = {key for key, part in parts if re.search(r"\d \d\d:", unquote(part))}
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
@@ -215,11 +227,14 @@ def _partitions(
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         are_text = [kind_of(frame[key]) == "text" for key in keys]
         existing = {_identity(path, are_text): path for path in sorted(others)}
+        timed |= {key for key in keys if _has_times(frame[key])}
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
             own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
             cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
-            for key, cell in zip(keys, cells, strict=True):
-                texts[key].add(cell)
+            for at, key in enumerate(keys):
+                if key in timed and type(own[at]) is pd.Timestamp and not own[at].tz:
+                    cells[at] = str(own[at])  # midnight too, or other programs read text
+                texts[key].add(cells[at])
             path = Path(*map(folder_name, keys, cells))
             path = path if path in others else existing.get(_identity(path, are_text), path)
             yield path, rows.drop(columns=list(keys))
