@@ -313,7 +313,6 @@ def test_a_time_of_day_keeps_its_nanoseconds_in_duckdb():
 @pytest.mark.parametrize(
     ("name", "key", "is_replaced"),
     [
-        ("03", 3, True),
         ("19.0", 19, True),
         ("2024-03-01 00%3A00%3A00", datetime.date(2024, 3, 1), True),
         ("2024-03-01 05%3A00%3A00+00", pd.Timestamp("2024-03-01 06:00+01:00"), True),
@@ -391,3 +390,18 @@ def test_partitions_of_another_format_are_not_mixed_in():
     frame, style = pd.DataFrame({"k": [1], "n": [2]}), Style(partition_by=("k",), appends=True)
     with pytest.raises(TableError, match="has csv files, not parquet"):
         write_partitions([frame], "lake", style, LocalPublishing(), Options())
+
+
+@pytest.mark.parametrize(
+    ("names", "key"), [("007 A12", 7), ("03 04", 3), ("3.0 3.0.1", 3), ("1E3", 1000), ("3.10", 3.1)]
+)
+def test_a_number_does_not_replace_the_partition_of_a_similar_code(names, key):
+    for name in names.split():
+        Path(f"lake/k={name}").mkdir(parents=True)
+        parquet.write_table(pa.table({"n": [1]}), f"lake/k={name}/data_0.parquet")
+    before = sorted(Path("lake").rglob("*"))
+    frame = pd.DataFrame({"k": [key], "n": [2]})
+    style = Style(partition_by=("k",), keeps_partitions=True)
+    with pytest.raises(TableError, match="may or may not be the new"):
+        write_partitions([frame], "lake", style, LocalPublishing(), Options())
+    assert sorted(Path("lake").rglob("*")) == before

@@ -8,6 +8,7 @@ import re
 import tempfile
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 from urllib.parse import unquote
@@ -165,6 +166,21 @@ def _declared_kind(column: pd.Series[Any]) -> str:
     return column.dtype.name if (kind := kind_of(column)) == "other" else kind
 
 
+def _refuse_other_code(new: Path, old: Path, others: Iterable[Path]) -> None:
+    """Raise if two spellings of a number, such as 7 and 007, may be different keys."""
+    for at, pair in enumerate(zip(new.parts, old.parts, strict=True)):
+        own, other = (unquote(part.partition("=")[2]) for part in pair)
+        if own != other and isinstance(key_value(own), Decimal):
+            values = (key_value(unquote(path.parts[at].partition("=")[2])) for path in others)
+            are_numbers = all(isinstance(value, Decimal | None) for value in values)
+            if not are_numbers or own.removesuffix(".0") != other.removesuffix(".0"):
+                raise TableError(
+                    f"The folder has {pair[1]}, which may or may not be the new {pair[0]}. Convert "
+                    "the column to text, spelled like the partition that it belongs to.",
+                    field="partitionBy",
+                )
+
+
 def _has_times(column: pd.Series[Any]) -> bool:
     """Return whether a column has timestamps other than midnight."""
     times = column.dropna()
@@ -186,7 +202,7 @@ def _partitions(
     """Yield the folder and the other columns of each group of rows; warn of keys that change.
 
     ``others`` are the partitions that stay in the folder, whose values give an empty key its type.
-    Rows go to the one that has their keys, even if it spells them otherwise, as ``month=03`` does.
+    Rows go to the one that has their keys, even if it spells a time or 19.0 otherwise.
     """
     typed = {
         key
@@ -236,7 +252,9 @@ def _partitions(
                     cells[at] = str(own[at])  # midnight too, or other programs read text
                 texts[key].add(cells[at])
             path = Path(*map(folder_name, keys, cells))
-            path = path if path in others else existing.get(_identity(path, are_text), path)
+            if path not in others and (alike := existing.get(_identity(path, are_text))):
+                _refuse_other_code(path, alike, others)
+                path = alike
             yield path, rows.drop(columns=list(keys))
     warnings += [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
