@@ -592,6 +592,32 @@ async def test_a_python_node_that_needs_the_originals_warns(make_palette, tmp_pa
 
 
 @pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("value", "node", "wires", "warns"),
+    [
+        ("Buffer.alloc(1)", {"type": "join", "mode": "auto"}, ["g"], True),
+        ("Buffer.alloc(1)", {"type": "split", "stream": True}, ["g"], True),
+        ("Buffer.alloc(1)", {"type": "delay", "pauseType": "delay"}, ["out", "g"], True),
+        ("Buffer.alloc(1)", {"type": "delay", "pauseType": "delay"}, ["g", "out"], False),
+        ("Buffer.alloc(1)", {"type": "join", "mode": "custom", "build": "buffer"}, ["g"], False),
+        ("Buffer.alloc(1)", {"type": "join", "mode": "auto"}, ["out"], False),
+        ("[0]", {"type": "join", "mode": "auto"}, ["g"], False),
+    ],
+)
+async def test_a_python_node_that_copies_a_stored_buffer_warns(
+    make_palette, tmp_path, value, node, wires, warns
+):
+    entries = [
+        in_runtime("f", f"flow.set('b', {value}); return {{payload: [flow.get('b')]}}", "n"),
+        node | {"id": "n", "wires": [wires]},
+        in_runtime("g", "msg.payload[0][0]++"),
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        copying = [each.node for each in flow.run.problems if "sends copies" in each.finding]
+        assert copying == ["n"] * warns
+
+
+@pytest.mark.asyncio
 async def test_inject_sends_the_object_of_the_context(make_palette):
     inject = {"id": "i", "type": "inject", "props": [{"p": "s", "v": "s", "vt": "flow"}]}
     counts = {"initialize": "flow.set('s', {n: 0})", "func": "return {payload: ++msg.s.n}"}

@@ -48,6 +48,7 @@ _KEEPS_MESSAGE = re.compile(
     r"(?:\.set\([^,]+,|\.push\(|\.unshift\(|[^=!]=)\s*msg\s*[,;)\n]"
     r"|set(?:Timeout|Interval)\([^;]*\bmsg\b|set(?:Timeout|Interval)\([^{;]*\{[^}]*\bmsg\b"
 )
+_USES_BUFFER = re.compile(r"\bBuffer\.(?:alloc|concat|from)|\.write(?:U?Int|Big|Float|Double)")
 _RETURNS_MESSAGE = re.compile(r"\breturn[\s\[]*(?:\w+,\s*)*msg\b")
 _SENDS_SEVERAL = re.compile(r"\bsend\b|\breturn\b(?!\s*(?:[{};]|(?:msg|null)\s*(?:[;}]|$)))", re.M)
 
@@ -166,7 +167,8 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     ]
     text = "It sends copies. Unlike in Node-RED, they do not share changes with the context"
     advice = "Read current values from the context after it."
-    warnings += [_warning(node, text, advice) for node in others if _needs_originals(node)]
+    copying = [n for n in others if _needs_originals(n) or _copies_buffers(plan, n, islands.hosted)]
+    warnings += [_warning(node, text, advice) for node in copying]
     text = (
         "It runs in Python, which saves its state. Unlike in Node-RED, its messages may pass or "
         "fall behind others from the same input, or see the context at a later time"
@@ -264,6 +266,30 @@ def _needs_originals(node: NodePlan) -> bool:
         only_passes = kind in HOLDING - {"csv"}
     is_exact = only_passes and not (sets_nested_property(entry) or may_keep_objects(entry))
     return kind in {*HOLDING, "switch"} and not is_exact
+
+
+def _copies_buffers(plan: Plan, node: NodePlan, hosted: frozenset[str]) -> bool:
+    """Return whether a node may copy a stored buffer, which even a clone shares in Node-RED.
+
+    Only a whole message on a port's first wire gets its buffers back (``originals.js``).
+    """
+    kind = node.builtin_type
+    is_flat = node.entry.get("mode") == "custom" and node.entry.get("build") in ("buffer", "string")
+    first_copied = 0 if kind in ("join", "split") else 1
+    receivers = {to for port in node.wires for to in port[first_copied:]}
+    if kind not in HOLDING or is_flat or not receivers:
+        return False
+    wires = {id: [to for port in each.wires for to in port] for id, each in plan.nodes.items()}
+    before = _reach(_senders(plan), {node.id})
+    return (
+        not hosted.isdisjoint(_reach(wires, receivers))
+        and any(may_keep_objects(plan.nodes[id].entry) for id in before)
+        and any(
+            _USES_BUFFER.search(f"{each.entry.get('func')} {each.entry.get('initialize')}")
+            for each in plan.nodes.values()
+            if _tab(plan, each) == _tab(plan, node)
+        )
+    )
 
 
 def is_holding(node: NodePlan) -> bool:
