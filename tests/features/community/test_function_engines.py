@@ -149,6 +149,20 @@ async def test_a_waiting_message_keeps_its_types_over_a_restart(make_palette, tm
 
 
 @pytest.mark.asyncio
+async def test_an_error_keeps_its_stack_in_a_join_and_over_a_restart(make_palette, tmp_path):
+    make = """const error = flow.get('e') ?? new Error('jam');
+      flow.set('e', error);
+      msg.payload = error"""
+    entries = joining(make, "e => [e.stack.split('\\n')[1].trim(), Object.keys(e)]")
+    palette = make_palette()
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        flow.run.send("f", {})
+        await flow.run.idle(1)
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == [["at Function node:f:2:32", []]] * 2
+
+
+@pytest.mark.asyncio
 async def test_the_log_names_what_saving_the_state_changes(make_palette, tmp_path, caplog):
     entries = joining(
         """context.count = 1;

@@ -238,9 +238,11 @@ class ErrorValue(dict[str, Any]):
 
     Attributes:
         lent: The error itself, which a function gets back unless its properties were changed.
+        stack: Its stack trace, if it came from Node.js.
     """
 
     lent: Lent | None = None
+    stack: str | None = None
     subclass: Lent | None = None
     _HIDDEN: ClassVar[frozenset[str]] = frozenset({"name", "message", "[cause]"})
 
@@ -265,7 +267,7 @@ class ErrorValue(dict[str, Any]):
         """Return a copy that shares its properties, as Node-RED shares errors."""
         copied = ErrorValue("")
         copied.update(self)
-        copied.lent, copied.subclass = self.lent, self.subclass
+        copied.lent, copied.stack, copied.subclass = self.lent, self.stack, self.subclass
         return copied
 
 

@@ -108,7 +108,7 @@ def extend_javascript(value: Any, nested: Callable[[Any], bytes] = encode_typed)
     elif isinstance(value, ArrayValue):
         parts = ["array", len(value), value.properties()]
     elif isinstance(value, ErrorValue):
-        parts = ["error", dict(value)]
+        parts = ["error", dict(value) | ({"[stack]": value.stack} if value.stack else {})]
     else:
         return extend(value, nested)
     return msgpack.ExtType(_JAVASCRIPT, nested(parts))
@@ -128,6 +128,7 @@ def _javascript(data: bytes, decode: Decode) -> Any:
             value.fill(length, properties)
         case ["error", properties]:
             value = ErrorValue("")
+            value.stack = properties.pop("[stack]", None)
             value.update(properties)
         case [kind, held, properties]:
             value = ObjectValue(kind)

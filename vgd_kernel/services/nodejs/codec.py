@@ -60,7 +60,7 @@ class Form(IntEnum):
     """Extensions without data that begin an array, and what follows them there."""
 
     AGAIN = 16  # number of an object that stood before
-    ERROR = 17  # properties
+    ERROR = 17  # stack or nil, properties
     SET = 18  # items
     MAP = 19  # key, value, key, value, and last its properties, if any
     REGEXP = 20  # source, flags
@@ -142,7 +142,7 @@ class Codec:
         if isinstance(value, ObjectValue):
             return self._object_apart(value)
         if isinstance(value, ErrorValue):
-            return Form.ERROR, (), value
+            return Form.ERROR, (value.stack,), value
         if isinstance(value, HttpRequest):
             return Form.HELD, self._hold(value), value
         if isinstance(value, ArrayValue):
@@ -235,7 +235,9 @@ class Codec:
         """Create a form's empty object, so that its contents can refer to it."""
         match form:
             case Form.ERROR:
-                return ErrorValue("")
+                error = ErrorValue("")
+                error.stack = head[0] if head else None  # older journals have none
+                return error
             case Form.ARRAY:
                 return ArrayValue()
             case Form.TYPED:

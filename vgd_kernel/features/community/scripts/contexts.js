@@ -66,6 +66,11 @@ const probe = new (class extends codec.Packer {
     return [null, null];
   }
 
+  /** Copies are compared without it, because an error that Python made has none. */
+  stack(error) {
+    return this.key ? super.stack(error) : null;
+  }
+
   value(value, depth) {
     super.value(value, depth);
     if (isObject(value)) this.visit?.(value);

@@ -96,6 +96,10 @@ class Packer extends Writer {
     return [text, json];
   }
 
+  stack(error) {
+    return attempt(() => (typeof error.stack === 'string' ? error.stack : null));
+  }
+
   lend(value) {
     lent.set(++lastNumber, value);
     return lastNumber;
@@ -173,7 +177,7 @@ class Packer extends Writer {
       const { name, message } = value;
       const hasCause = Object.getOwnPropertyDescriptor(value, 'cause')?.enumerable === false;
       const hidden = hasCause ? { name, message, '[cause]': value.cause } : { name, message };
-      return this.form(ERROR).properties({ ...hidden, ...value }, depth);
+      return this.form(ERROR, this.stack(value)).properties({ ...hidden, ...value }, depth);
     }
     if (types.isSet(value)) return this.form(SET).items([...value], depth);
     if (types.isMap(value)) {
@@ -282,7 +286,9 @@ class Unpacker extends Reader {
       case AGAIN:
         return this.seen[this.value()];
       case ERROR: {
-        const error = this.fill(this.note(new Error()), undefined, true);
+        const error = this.note(new Error());
+        error.stack = this.value() ?? error.stack;
+        this.fill(error, undefined, true);
         if (Object.hasOwn(ERRORS, error.name))
           Object.setPrototypeOf(error, ERRORS[error.name].prototype);
         return error;
