@@ -74,6 +74,12 @@ def test_messages_come_when_they_are_due(
     assert len({msg["_msgid"] for msg in outcome.outputs[0]}) == count
 
 
+@pytest.mark.parametrize("kind", ["str", "date"])
+def test_a_timer_adds_the_id_last(play: Play, kind: str) -> None:
+    (msg,) = play("inject", {"payloadType": kind, "once": True}, advance_s=1).outputs[0]
+    assert list(msg) == ["payload", "topic", "_msgid"]
+
+
 def test_a_failing_expression_is_an_error_and_sends_nothing(play: Play) -> None:
     outcome = play("inject", one("jsonata", '$number("x")'), {})
     assert outcome.outputs == [[]]

@@ -294,13 +294,16 @@ def sender(ctx: Context, constants: Message, fills: tuple[Fill, ...]) -> Callabl
     ) -> None:
         if not ctx.has_room:
             return  # earlier messages are still queued
-        msg: Message = {"_msgid": ctx.source_id(), **constants}
+        msg: Message = {**constants}
         try:
             if fills:
                 fill_message(fills, msg)
         except ExpressionError as error:
+            msg.setdefault("_msgid", ctx.source_id())
             ctx.error(error, msg)
             return
+        if "_msgid" not in msg:
+            msg["_msgid"] = ctx.source_id()  # last, as in Node-RED; after a press it is first
         send(msg)
         ctx.done(msg)
 
