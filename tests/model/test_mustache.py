@@ -72,3 +72,9 @@ def test_a_dataframe_in_a_section_acts_as_its_rows() -> None:
     table = pd.DataFrame({"r": [1, 2], "v": ["a", None]})
     assert render({"t": table}) == "1=a;2=;"
     assert render({"t": table[:0]}) == "All fine"
+
+
+@pytest.mark.parametrize("template", ["{{a}}{{{b}}}", "{{#halves}}{{.}}{{/halves}}"])
+def test_the_halves_of_an_emoji_become_the_emoji(template: str) -> None:
+    msg = {"a": "\ud83d", "b": "\udeaa", "halves": ["\ud83d", "\udeaa"]}
+    assert compile_template(template, look_up)(msg) == "\U0001f6aa"

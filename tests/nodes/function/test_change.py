@@ -35,6 +35,7 @@ def rule(**fields: Any) -> dict[str, Any]:
         (rule(t="set", p="a", to="seed", tot="global"), {}, {"a": 42}),
         (rule(t="set", p="a", to="msg.x"), {"x": 1}, {"x": 1, "a": 1}),
         (rule(t="change", p="a", **{"from": "o"}, to="0"), {"a": "foo"}, {"a": "f00"}),
+        (rule(t="change", p="a", **{"from": "-"}, to=""), {"a": "\ud83d-\udeaa"}, {"a": "🚪"}),
         (
             rule(t="change", p="a", **{"from": "(f)o"}, fromt="re", to="$1-"),
             {"a": "foo"},

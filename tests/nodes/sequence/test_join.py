@@ -22,6 +22,7 @@ def parts(index: int, count: int, **more: Any) -> dict[str, Any]:
     ("pieces", "more", "result"),
     [
         (["a", "b"], {"type": "string", "ch": "-"}, "a-b"),
+        (["\ud83d", "\udeaa"], {"type": "string", "ch": ""}, "\U0001f6aa"),
         ([b"a", b"b"], {"type": "buffer", "ch": [0]}, b"a\x00b"),
         ([1, None], {"type": "array", "len": 1}, [1, None]),
         ([[1, 2], [3]], {"type": "array", "len": 2}, [1, 2, 3]),

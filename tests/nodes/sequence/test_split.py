@@ -67,8 +67,8 @@ def test_the_key_of_an_object_may_go_to_a_property(play: Play) -> None:
 
 def test_a_stream_holds_back_what_is_not_ended(play: Play) -> None:
     config = {"splt": ";", "stream": True}
-    out = play("split", config, {"payload": "a;b"}, {"payload": "c;"}).outputs[0]
-    assert [msg["payload"] for msg in out] == ["a", "bc"]
+    out = play("split", config, {"payload": "a;b\ud83d"}, {"payload": "\udeaac;"}).outputs[0]
+    assert [msg["payload"] for msg in out] == ["a", "b\U0001f6aac"]
     assert all("count" not in msg["parts"] for msg in out)
 
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.js.values import is_number, to_text, truthy
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.values import paths
@@ -78,7 +79,7 @@ def compile_template(
 
     def render(msg: Message) -> str:
         stack = (msg,)
-        return "".join([part(stack) for part in parts])
+        return from_code_units("".join([part(stack) for part in parts]))
 
     return render
 
@@ -90,7 +91,7 @@ def _flat(tokens: Sequence[Token], variables: tuple[_Part, ...]) -> Callable[[Me
 
     def render(msg: Message) -> str:
         stack = (msg,)
-        return pattern % tuple([variable(stack) for variable in variables])
+        return from_code_units(pattern % tuple([variable(stack) for variable in variables]))
 
     return render
 

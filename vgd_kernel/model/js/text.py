@@ -37,9 +37,12 @@ def from_code_units(units: str) -> str:
     >>> from_code_units(code_units("a\U0001f600")) == "a\U0001f600"
     True
     """
-    if units.isascii() or not any("\ud800" <= unit <= "\udfff" for unit in units):
-        return units
-    return units.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "surrogatepass")
+    try:
+        if not units.isascii():
+            units.encode()  # the fastest test for surrogates
+    except UnicodeEncodeError:
+        return units.encode("utf-16-le", "surrogatepass").decode("utf-16-le", "surrogatepass")
+    return units
 
 
 def decode_component(text: str) -> str | None:

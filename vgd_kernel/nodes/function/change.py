@@ -27,6 +27,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.regex import compile_regex, replacer
+from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.js.values import is_number, to_number, to_text, type_name
 from vgd_kernel.model.values.typed_inputs import (
     Evaluate,
@@ -579,7 +580,7 @@ def _search(searched: Any, kind: str, pattern: re.Pattern[str] | None, number: f
                 return value
             if pattern is None:
                 return current
-            text = pattern.sub(replacer(to_text(value)), current)
+            text = from_code_units(pattern.sub(replacer(to_text(value)), current))
             return value if to_boolean and text == to_text(value) else text
         if isinstance(current, bool):
             return value if kind == "bool" and to_text(current) == searched else NO_MATCH

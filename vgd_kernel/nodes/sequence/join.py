@@ -31,6 +31,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.jsonata_errors import JsonataError
 from vgd_kernel.model.js.kinds import ErrorValue
+from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.js.values import (
     in_order,
     is_number,
@@ -579,7 +580,8 @@ class Group:
                     "Cannot read properties of undefined (reading 'toString')", kind="TypeError"
                 )
             separator = to_text(self.separator)
-            return separator.join("" if item is None else to_text(item) for item in items)
+            text = separator.join("" if item is None else to_text(item) for item in items)
+            return from_code_units(text)
         if self.separator is UNDEFINED:
             return b"".join(_only_bytes(item, index) for index, item in enumerate(items))
         return _bytes(self.separator).join(_bytes(item) for item in items)

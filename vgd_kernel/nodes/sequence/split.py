@@ -257,7 +257,7 @@ class Splitter:
 
     def text(self, msg: Message, value: str) -> None:
         parts = msg["parts"]
-        value = self._rest_text + value
+        value = from_code_units(self._rest_text + value) if self._rest_text else value
         parts["type"] = "string"
         if isinstance(self._separator, int):
             parts["ch"], parts["len"] = "", self._separator
