@@ -730,6 +730,37 @@ async def test_a_get_request_has_an_empty_body(make_palette, more):
 
 
 @pytest.mark.asyncio
+async def test_a_request_without_cookies_has_an_object_without_methods(make_palette):
+    code = """try { msg.payload = [msg.req.cookies.hasOwnProperty('a')] }
+      catch (error) { msg.payload = error.message }
+      return msg"""
+    entries = [
+        {"id": "in", "type": "http in", "method": "get", "url": "/a", "wires": [["f"]]},
+        FUNCTION | {"func": code, "wires": [["answer"]]},
+        {"id": "answer", "type": "http response"},
+    ]
+    palette = make_palette()
+    async with palette.run(entries), httpx.AsyncClient(trust_env=False, timeout=60) as client:
+        response = await client.get(f"http://127.0.0.1:{palette.port}/a")
+    assert response.text == "msg.req.cookies.hasOwnProperty is not a function"
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("prefix", ["", "(1).toLocaleString();"], ids=["python", "node-red"])
+async def test_a_status_keeps_its_order_and_env_needs_a_string(make_palette, prefix):
+    code = "node.status({text: 5, level: 1, fill: 'red'}); env.get(msg.payload)"
+    entries = [
+        FUNCTION | {"func": prefix + code},
+        {"id": "s", "type": "status", "scope": ["f"], "wires": [["out"]]},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert bool(flow.engine_notes) == bool(prefix)
+        heard, caught = sorted(await flow.ask("f", 1), key=lambda msg: "error" in msg)
+    assert list(heard["status"].items())[:-1] == [("text", "5"), ("level", 1), ("fill", "red")]
+    assert caught["error"]["message"] == "TypeError: key.startsWith is not a function"
+
+
+@pytest.mark.asyncio
 async def test_a_timer_that_overflows_in_nodejs_waits_with_a_warning(make_palette):
     code = "clearTimeout(setTimeout(() => node.send(msg), 2 ** 31))"
     async with make_palette().run([FUNCTION | {"func": code}]) as flow:

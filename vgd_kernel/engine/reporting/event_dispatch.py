@@ -189,7 +189,7 @@ class Reports:
         self.readiness.observe_status(node, fill, shape, text)
         self.publish(changed)
         named = {"fill": fill, "shape": shape, "text": text}
-        shown = {**{k: v for k, v in named.items() if v}, **details}
+        shown = {**{k: v for k, v in named.items() if v and k not in details}, **details}
         if self.started:
             self.routing.status(node, shown)
 

@@ -66,8 +66,12 @@ _LISTS_KEYS = Difference(
 _PRINTS_REQUEST = Difference(
     "prints or lists what may be an HTTP request or response", "they lack the fields of Node.js"
 )
+_WITHOUT_METHODS = Difference(
+    "may call hasOwnProperty on req.cookies", "that works for a request without cookies"
+)
 _WITHOUT_SHARING = frozenset({
-    _CONVERTED, _INTERPRETED, _LEAVES_HOLES, _LISTS_KEYS, _PRINTS_REQUEST, _WITHOUT_PARTS,
+    _CONVERTED, _INTERPRETED, _LEAVES_HOLES, _LISTS_KEYS, _PRINTS_REQUEST, _WITHOUT_METHODS,
+    _WITHOUT_PARTS,
 })  # fmt: skip
 _SEES_REQUEST = re.compile(
     r"\b(?:stringify|inspect)\(\s*msg\s*[,)]"
@@ -199,6 +203,8 @@ def _core_differences(entries: Collection[Entry]) -> Iterator[tuple[str, Differe
             yield id, _LISTS_KEYS
         if "http in" in kinds and _SEES_REQUEST.search(code):
             yield id, _PRINTS_REQUEST
+        if "http in" in kinds and re.search(r"\breq\.cookies\b", code) and "hasOwnProperty" in code:
+            yield id, _WITHOUT_METHODS
 
 
 def _sharing_of(places: Objects) -> Difference:

@@ -290,6 +290,7 @@ def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
     """Return the arguments of ``ctx.status`` for a status object from a flow.
 
     Other keys and empty values are passed to status nodes unchanged. Undefined values are dropped.
+    If the keys are in another order than the arguments, the details have them all, in that order.
 
     >>> status_arguments({"fill": "red", "text": 5, "level": 2, "shape": UNDEFINED})
     {'fill': 'red', 'text': '5', 'details': {'level': 2}}
@@ -300,4 +301,5 @@ def status_arguments(status: Mapping[str, Any]) -> dict[str, Any]:
         for key in ("fill", "shape", "text")
         if status.get(key) is not None and status[key] != ""
     }
-    return {**named, "details": {key: item for key, item in status.items() if key not in named}}
+    others = {key: item for key, item in status.items() if key not in named}
+    return {**named, "details": others if [*named, *others] == list(status) else status | named}

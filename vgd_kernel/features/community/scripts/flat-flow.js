@@ -27,11 +27,14 @@ function install(fromRuntime) {
 
   Object.assign(prototype, {
     getSetting(name) {
-      return this.TYPE === 'flow' ? setting(this.id, '', name) : getSetting.call(this, name);
+      const isOwn = this.TYPE !== 'flow' || typeof name !== 'string'; // Node-RED throws for that
+      return isOwn ? getSetting.call(this, name) : setting(this.id, '', name);
     },
     getGroupNode(id) {
       if (this.TYPE !== 'flow') return getGroupNode.call(this, id);
-      return { id, getSetting: name => setting(this.id, id, name) };
+      const read = name =>
+        typeof name === 'string' ? setting(this.id, id, name) : this.getSetting(name);
+      return { id, getSetting: read };
     }
   });
   context.getFlowContext = (id, parent) => getFlowContext(id, tabs.get(id)?.parent ?? parent);

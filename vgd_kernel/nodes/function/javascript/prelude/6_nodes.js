@@ -1,6 +1,9 @@
 // Defines function nodes in the engine, and dispatches the host's requests. Node-RED gives each
 // function node separate globals. Nodes that cannot observe this share a realm.
 
+// Throws what Node-RED throws for the name of a variable that is not a string.
+const namesParent = key => key.startsWith('$parent.');
+
 // This V8 does not look for a sorted run in a short array. Node.js's does, which changes the order
 // if comparisons give NaN.
 function sortAsInNodeJs() {
@@ -158,8 +161,9 @@ const vgd = (globalThis.__vgd = {
     };
     const env = {
       get: name => {
+        const isParents = namesParent(name);
         if (!Object.hasOwn(self.env, name)) {
-          if (spec.envKnown && !String(name).startsWith('$parent.')) return environment_?.[name];
+          if (spec.envKnown && !isParents) return environment_?.[name];
           self.env[name] = askHost('env', key, String(name));
         }
         return clone(self.env[name]) ?? environment_?.[name]; // a package may have set it
