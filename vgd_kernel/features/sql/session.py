@@ -50,6 +50,9 @@ _ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
 _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
 _RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
+_LATE_RACE = re.compile(r'(type|relation) ".*" already exists')
+"""PostgreSQL says this if the other node commits right after the check of IF NOT EXISTS."""
+
 _UTC = ("UTC", "Etc/UTC", "+00:00")
 _NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
 _DELETES_AGAIN = (
@@ -238,14 +241,18 @@ class Session:
 
     def _retry_create_race(self, work: Callable[[], ResultT]) -> ResultT:
         """Repeat the work if it was rolled back because another node creates the same table."""
+        earlier: set[str] = set()
         while True:
             try:
                 if not self._is_open:
                     self._open()
                 return work()
             except Exception as error:
-                if self._is_late() or not _RACE.search(str(getattr(error, "orig", error))):
+                text = str(getattr(error, "orig", error))
+                is_race = _RACE.search(text) or (_LATE_RACE.match(text) and text not in earlier)
+                if self._is_late() or not is_race:
                     raise
+                earlier.add(text)
             time.sleep(0.05)
 
     def _open(self) -> None:

@@ -9,6 +9,7 @@ from uuid import UUID
 
 import numpy as np
 import pandas as pd
+import psycopg
 import pyarrow as pa
 import pytest
 from mariadb_server import mariadb
@@ -1429,6 +1430,23 @@ def test_branches_may_create_the_same_table(desk, setup):
         live.send("node", {"payload": pd.DataFrame({"id": range(1000)})})
     assert [msg.get("error") for live in nodes for msg in send_all(live, [])] == [None] * 3
     assert desk.rows("SELECT count(*) AS n FROM @_x") == [{"n": 3000}]
+
+
+@only(POSTGRESQL)
+def test_a_table_may_appear_after_the_check_of_if_not_exists(desk, url):
+    name = desk.table
+    with psycopg.connect(url, password=PASSWORD) as other:
+        other.execute(f"CREATE TABLE {name}_model (id BIGINT)")
+        other.commit()
+        other.execute(f"LOCK {name}_model")
+        setup = f"CREATE TABLE IF NOT EXISTS {name} (LIKE {name}_model)"
+        live = desk.start("INSERT INTO @ VALUES (1)", setup=setup)
+        live.send("node", {})
+        waiting = "SELECT 1 FROM pg_locks WHERE NOT granted"
+        wait_until(lambda: other.execute(waiting).fetchall(), "the setup")
+        other.execute(f"CREATE TABLE {name} (id BIGINT)")
+    assert [msg.get("error") for msg in send_all(live, [])] == [None]
+    assert "already exists" in outcome(desk, "CREATE TABLE @ (id BIGINT)")
 
 
 def stored_and_read(desk, name, frame):
