@@ -258,7 +258,11 @@ def _count_keys(cells: list[Any]) -> int:
 def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     import pyarrow
 
-    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, offsets_as_text
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+        as_declared,
+        mixes_booleans,
+        offsets_as_text,
+    )
 
     if isinstance(table, list):
         names = dict.fromkeys(name for row in table for name in row)
@@ -283,6 +287,10 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
             elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
                 cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
             array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)
+            is_stored_as_json = array.type.num_fields and dialect != "duckdb"
+            may_mix = first is not None and "double" in str(array.type) and not is_stored_as_json
+            if may_mix and mixes_booleans(cells):
+                raise TypeError("it has booleans among numbers")
         except (pyarrow.ArrowException, OverflowError, TypeError) as error:
             raise SqlError(
                 f'Column "{name}" has no single SQL type ({error}). Convert it first, for example '

@@ -12,7 +12,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from itertools import pairwise, takewhile
+from itertools import accumulate, pairwise, takewhile
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, MessageError
@@ -34,6 +34,7 @@ _BEFORE_ALIAS = re.compile(r"""(?i)(?!(select|distinct|all|returning)$)[\w'")\]]
 
 _INSIDE_ITEMS = ("distinct from", "within group")
 _QUERIES = frozenset({"select", "with", "values", "from", "table", "pivot", "unpivot", "("})
+_COLUMN_PATTERN = re.compile(r"\bcolumns \(|\* (exclude|replace|rename|i?like) ")
 _REPORTS = frozenset({"show", "describe", "summarize", "explain", "pragma"})
 _CHANGES = frozenset({"insert", "update", "delete", "merge", "into"})
 _BEFORE_SOURCE = frozenset({"from", "join", "using", "describe", "summarize", "pivot", "unpivot"})
@@ -379,7 +380,7 @@ def _items(words: Sequence[str]) -> Iterator[list[str]]:
             item = []
         else:
             item.append(word)
-            depth += (word == "(") - (word == ")")
+            depth += (word in ("(", "[", "{")) - (word in (")", "]", "}"))
 
 
 @lru_cache(maxsize=64)
@@ -470,12 +471,16 @@ def inserted_names(
         if rest[0] == "(" and _QUERIES.isdisjoint(rest[1:2]):
             targets = [unquoted("".join(item)) for item in _items(rest[1:])]
             rest = rest[2 * len(targets) + 1 :]
+        rest = _select_first(rest[rest[:1] == ["("] :])
         if "where" in rest and "from" not in rest[: rest.index("where")]:
             rest = rest[: rest.index("where")]
-        rest = ["select", "*"] if rest[:1] in (["from"], ["table"]) else rest
-        rest = rest[rest[:1] == ["("] :]
-        if rest[:1] != ["select"] and (rest[:1] != ["values"] or ") , (" in " ".join(rest)):
+        is_list = rest[:1] == ["select"] or (
+            rest[:1] == ["values"] and ") , (" not in " ".join(rest)
+        )
+        if not is_list or _COLUMN_PATTERN.search(" ".join(rest)):
             yield from (("", types.get(target, "")) for target in targets)
+            if is_list:
+                continue
         items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
         sources = [_source(item) for item in items]
         if {*sources} <= {"?"}:
@@ -485,6 +490,15 @@ def inserted_names(
             sources[star:] = [*incoming, *takewhile("*".__ne__, sources[star + 1 :])]
         pairs = zip(sources, targets, strict=False)
         yield from ((source, types.get(target, "")) for source, target in pairs)
+
+
+def _select_first(words: list[str]) -> list[str]:
+    """Return the select list of DuckDB's ``FROM t SELECT a``, and other queries as they are."""
+    if words[:1] not in (["from"], ["table"]):
+        return words
+    depths = accumulate((word == "(") - (word == ")") for word in words)
+    outer = (at for at, depth in enumerate(depths) if not depth and words[at] == "select")
+    return words[start:] if (start := next(outer, 0)) else ["select", "*"]
 
 
 def _assigned(item: list[str]) -> Iterator[tuple[str, str]]:

@@ -70,7 +70,7 @@ def time_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
     is_mixed = bool(own and usual) and own != usual
     if own == usual == "iso":
         new, old = (ISO_TIME.findall(each)[0] for each in (cell, stored))
-        if bool(new[3]) != bool(old[3]):
+        if bool(new[3]) != bool(old[3]) and stored != DAY:  # which stands for no rows
             return (
                 f"Column {name} now has times with and without a time zone, which SQLite's date "
                 'functions take for UTC. Give them all a zone, or none, with "dates and text".'

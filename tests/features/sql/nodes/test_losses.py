@@ -55,6 +55,9 @@ def test_no_loss_hides_another(engine, type, cell, effects):
     [
         "INSERT INTO t BY NAME SELECT * FROM payload",
         "INSERT INTO t FROM payload",
+        "INSERT INTO t (v, id) FROM payload WHERE id IN (SELECT 1) SELECT v, id",
+        "INSERT INTO t (v, id) (FROM payload SELECT v, id)",
+        "INSERT INTO t SELECT [id, 2][1], v FROM payload",
         "INSERT INTO t (SELECT id, v FROM payload)",
         "MERGE INTO t USING payload p ON t.id = p.id WHEN NOT MATCHED THEN INSERT",
         "MERGE INTO t USING payload p USING (id) WHEN NOT MATCHED THEN INSERT VALUES (p.id, p.v)",
@@ -83,6 +86,8 @@ def test_every_way_to_store_a_column_is_checked(sql):
         ("INSERT INTO t SELECT id, w FROM (SELECT id, v AS w FROM payload)", True),
         ("INSERT INTO t WITH p AS (SELECT * FROM payload) SELECT * FROM p", True),
         ("INSERT INTO t VALUES (0, NULL), (:id, :v)", True),
+        ("INSERT INTO t (d) SELECT COLUMNS('^v') FROM payload", True),
+        ("INSERT INTO t (d) SELECT * EXCLUDE (id) FROM payload", True),
         ("INSERT INTO t SELECT id, max(v)::DATE FROM payload GROUP BY id", False),
         ("INSERT INTO t SELECT id, CAST(v AS DATE) AS v FROM payload", False),
         ("INSERT INTO t SELECT id, current_date FROM payload WHERE v > (SELECT now())", False),
@@ -96,6 +101,25 @@ def test_times_that_cannot_be_followed_get_a_warning(sql, warns, type, effect):
     types = {"t": {"id": "INTEGER", "d": type}}
     text = " ".join(losses(Arguments(table, table), sql, Database(engine="duckdb"), types))
     assert f'"v" may be stored as {type}, which drops the {effect}' in text if warns else not text
+
+
+@pytest.mark.parametrize(
+    ("type", "value", "effect"),
+    [
+        ("STRUCT(n INTEGER, a DATE)", "{'n': id, 'a': v}", "time of day"),
+        ("STRUCT(a TIMESTAMP)[]", "list({'a': v})", "time zone"),
+        ("DATE[]", "[v, v]", "time of day"),
+        ("STRUCT(a TIMESTAMP WITH TIME ZONE)", "{'a': v}", ""),
+    ],
+)
+def test_times_in_nested_columns_get_a_warning(type, value, effect):
+    table, sql = (
+        pd.DataFrame({"id": [1], "v": [FINE]}),
+        f"INSERT INTO t SELECT {value} FROM payload",
+    )
+    types = {"t": {"d": type}}
+    text = " ".join(losses(Arguments(table, table), sql, Database(engine="duckdb"), types))
+    assert f"which drops the {effect}" in text if effect else not text
 
 
 @pytest.mark.integration
@@ -429,6 +453,12 @@ def sqlite_warnings(path, way, type, cells, count):
             assert run.wait(60)
         assert not [line.text for line in run.logs() if line.level == "error"]
     return [line.text for line in run.logs() if line.level == "warn"]
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_the_first_time_of_a_date_column_conflicts_with_nothing(way, tmp_path):
+    [warning] = sqlite_warnings(tmp_path / "a.db", way, "DATE", [ZONED], 1)
+    assert "time of day" in warning
 
 
 @pytest.mark.parametrize("way", WAYS)

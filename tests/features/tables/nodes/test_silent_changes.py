@@ -227,6 +227,40 @@ def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
     assert calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])[1] == [warning]
 
 
+@pytest.mark.parametrize(
+    "cells",
+    [
+        [9.5, True],
+        [True, 9.5],
+        [[9.5], [False]],
+        [[{"k": "price", "v": 9.5}, {"k": "gift", "v": True}]],
+    ],
+)
+def test_booleans_among_floats_are_not_written_as_numbers(cells):
+    frame = pd.DataFrame({"v": pd.Series(cells, dtype=object)})
+    with pytest.raises(TableError, match="single supported type"):
+        write(frame, "a.parquet", Style(), LocalPublishing(), Options())
+
+
+def test_booleans_beside_floats_are_written_to_their_own_field():
+    cells = [{"v": 9.5, "is_gift": True}, {"v": 1.0, "is_gift": math.nan}]
+    write(pd.DataFrame({"v": cells}), "a.parquet", Style(), LocalPublishing(), Options())
+    assert [x["is_gift"] for x in parquet.read_table("a.parquet")["v"].to_pylist()] == [True, None]
+
+
+@pytest.mark.parametrize(
+    "counts", [pa.array([3, None], "uint8"), pa.array([2**64 - 1, 0], "uint64")]
+)
+def test_unsigned_integers_keep_the_places_of_decimals(counts):
+    result, warnings = calculated("a * n * a", a=[Decimal("1.10")] * 2, n=counts)
+    assert result.to_pylist() == [n and Decimal("1.21") * n for n in counts.to_pylist()]
+    assert (result.type.scale, warnings) == (4, [])
+
+
+def test_dialing_prefixes_keep_their_plus_sign():
+    assert list(read("country,prefix\nDE,+49\nUS,+1\n").frame["prefix"]) == ["+49", "+1"]
+
+
 def test_short_phone_numbers_that_become_equal_get_a_warning():
     [warning] = read("n\n+4930123\n4930123\n").warnings
     assert "+4930123" in warning

@@ -65,6 +65,7 @@ _CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
 _OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
 _OWN_TIME = rf"{_OWN_DAY}|(as|::) timestamp\b|\btime ?zone\b"
 _CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
+_NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?: WITH TIME ZONE)?)(?=[\[,)])")
 _INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
 _UNCHECKED = (
     'Column "{}" may be stored as {}, which {}. If the SQL is meant to do this, CAST the stored '
@@ -151,14 +152,16 @@ def _unchecked_times(
     inserted: list[tuple[str, str]], columns: Mapping[str, Any], sql: str, dialect: str
 ) -> Iterator[str]:
     """Warn of times and zones that may reach a narrower column through an expression or query."""
-    for source, type in inserted:
-        if source in columns or not TEMPORAL.match(type) or _CONSTANT.match(source):
+    nested = [(x, own) for x, type in inserted for own in _NESTED_TIME.findall(type)]
+    for source, type in [*inserted, *dict.fromkeys(nested)]:
+        is_time = TEMPORAL.match(type) and "[" not in type
+        if source in columns or not is_time or _CONSTANT.match(source):
             continue
         if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
             continue
         words, names = words_of(sql, dialect), columns.keys() & words_of(source, dialect)
         if not names and (source in ("", "?") or _INDIRECT.search(" ".join(words))):
-            names = {x for x in columns if x in words or "*" in words or "?" in words}
+            names = {x for x in columns if not {x, "*", "?", "columns"}.isdisjoint(words)}
             names -= {name for name, target in inserted if target}
         for name in sorted(names):
             texts = filter(_CLOCK.search, map(str, _cells(columns[name], type)))

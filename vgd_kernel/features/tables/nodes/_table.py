@@ -227,7 +227,7 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
 
 _CODE_NAME = re.compile(
     r"(?:^|[\W_])(?:id|no|nr|key|zip|plz|sku|ean|isbn|icd\d*|tel|fax|version|section|chapter)\W*$"
-    r"|(?:code|nummer|telephone|telefon)$|^phone$|\w[\W_]number$"
+    r"|(?:code|nummer|prefix|telephone|telefon)$|^phone$|\w[\W_]number$"
 )
 
 

@@ -78,8 +78,8 @@ _SAME_UNGUARDED = (
 )
 _SIGNED_CODE = r"^\s*\+\d+\s*$"
 _LOST_PLUS = (
-    "has text such as +4930123, which lost its plus sign as a number. Set the column type to text "
-    "or number"
+    "has text such as {}, which lost its plus sign as a number. Set the column type to text or "
+    "number"
 )
 _NOT_INTEGERS = (
     "is set to integer, but was read as floats, to keep numbers such as 1.5. Set its type to "
@@ -176,7 +176,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
                 own = typed[column.name]
                 if kind == "number" and not own.rule.caveat:
-                    own.rule.caveat = _LOST_PLUS * bool(count(matches(column.texts, _SIGNED_CODE)))
+                    signed = column.texts.filter(matches(column.texts, _SIGNED_CODE))
+                    own.rule.caveat = _LOST_PLUS.format(quoted(signed[0])) if len(signed) else ""
                 if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
         if is_guessed and getattr(typed[column.name].values, "type", None) == pa.float64():

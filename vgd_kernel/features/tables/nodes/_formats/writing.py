@@ -347,10 +347,10 @@ def _is_mixed_up_to(column: pd.Series[Any]) -> Callable[[int], bool]:
 
 def _has_one_type(column: pd.Series[Any]) -> bool:
     try:
-        pa.array(column, from_pandas=True)
+        kind = str(pa.array(column, from_pandas=True).type)
     except (pa.ArrowException, OverflowError):
         return arrow_columns.as_maps(column) is not None
-    return True
+    return not (re.search("double|float", kind) and arrow_columns.mixes_booleans(column))
 
 
 def _upload(

@@ -208,6 +208,27 @@ def zoned_times(frame: Any) -> dict[Any, Any]:
     return columns
 
 
+def mixes_booleans(cells: Any) -> bool:
+    """Return whether Python objects have booleans among numbers, which Arrow takes for 1 and 0."""
+    kinds = set(map(type, cells))
+    if kinds & {bool, np.bool_} and any(
+        isinstance(cell, float | np.floating) and not np.isnan(cell) for cell in cells
+    ):
+        return True
+    if not any(issubclass(kind, dict | list | tuple | np.ndarray) for kind in kinds):
+        return False
+    fields: dict[Any, list[Any]] = {}
+    for cell in cells:
+        if isinstance(cell, dict):
+            for name, item in cell.items():
+                fields.setdefault(name, []).append(item)
+        elif isinstance(cell, np.ndarray) and cell.dtype != object:
+            fields.setdefault(None, []).extend(cell.flat[:1])
+        elif isinstance(cell, list | tuple | np.ndarray):
+            fields.setdefault(None, []).extend(cell)
+    return any(map(mixes_booleans, fields.values()))
+
+
 def _widened(kind: Any) -> Any:
     """Return an inferred type with the largest precision for all of its decimals."""
     import pyarrow as pa

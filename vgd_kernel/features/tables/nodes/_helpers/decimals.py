@@ -14,8 +14,8 @@ import pandas as pd
 
 def decimal_digits(values: Any) -> Any:
     """Return the precision and scale of Arrow decimals or of integers; None for other columns."""
-    if values.dtype.kind == "i":
-        return 19, 0
+    if values.dtype.kind in "iu":
+        return 19 + (values.dtype.kind == "u"), 0
     kind: Any = getattr(values.dtype, "pyarrow_dtype", "")
     return (kind.precision, kind.scale) if str(kind).startswith("decimal128") else None
 
@@ -27,7 +27,7 @@ def is_arrow_decimal(values: Any) -> bool:
 
 def common_digits(*columns: Any) -> Any:
     """Return a precision and scale for the values of all columns."""
-    digits = [(20, 0) if each.dtype.kind == "u" else decimal_digits(each) for each in columns]
+    digits = [decimal_digits(each) for each in columns]
     if None in digits:
         return None
     scale = max(own for _, own in digits)
@@ -71,8 +71,10 @@ def unscaled(values: Any, scale: int) -> Any:
 
     Empty cells are 0. If the integers need over 63 bits, they are invalid and the size is infinite.
     """
-    if values.dtype.kind == "i":
-        numbers = np.array(values.to_numpy("int64", na_value=0))  # a copy
+    if (kind := values.dtype.kind) in "iu":
+        numbers = values.to_numpy(f"{kind}8", na_value=0).astype("int64")  # a copy
+        if kind == "u" and numbers.min(initial=0) < 0:
+            return numbers, np.inf
     else:
         import pyarrow as pa
 

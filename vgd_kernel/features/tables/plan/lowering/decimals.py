@@ -14,7 +14,7 @@ _WHOLE_DIGITS = 15
 
 
 def _type(term: Term) -> Any:
-    return term.type if term.type.is_decimal() else pl.Decimal(19, 0)
+    return term.type if term.type.is_decimal() else pl.Decimal(19 + (term.dtype.kind == "u"), 0)
 
 
 def decimal_math(left: Term, sign: str, right: Term, kind: Any) -> pl.Expr:
