@@ -134,10 +134,13 @@ def new_page(browser: Browser) -> Page:
 
 
 @pytest.fixture
-def other_page(browser: Browser) -> Iterator[Page]:
+def other_page(browser: Browser, request: pytest.FixtureRequest) -> Iterator[Page]:
     """The page of a second person."""
     other = new_page(browser)
     yield other
+    if request.node.stash[FAILED]:
+        with contextlib.suppress(Exception):
+            other.screenshot(path=ARTIFACTS / f"{request.node.name}-other.png")
     other.context.close()
 
 
