@@ -59,9 +59,14 @@ def test_two_views_of_one_flow_in_a_notebook_are_one(lab: Lab, page: Page) -> No
 def test_two_people_have_one_notebook_open(lab: Lab, page: Page, other_page: Page) -> None:
     name = write_notebook(lab, "both.ipynb", FLOW)
     mine = open_canvas(page, lab, name, "out")
+    mine.get_by_test_id("node-start").dblclick()
+    expect(mine.get_by_test_id("field-name")).to_be_focused()
     open_lab(other_page, lab, name)
     theirs = other_page.get_by_test_id("flow-editor")
     expect(theirs.get_by_test_id("tool-run")).to_be_visible()
+    expect(mine.get_by_test_id("peer")).to_have_count(1)
+    expect(mine.get_by_test_id("field-name")).to_be_focused()  # the newcomer interrupts no typing
+    mine.get_by_test_id("form-cancel").click()
 
     # 1. Each sees the edits of the other, and takes back only one's own.
     rename(theirs, "out", "theirs")

@@ -3,7 +3,7 @@
  * qualified type names, and counts and labels a node's ports.
  */
 
-import { isObject, textOf, type Entry, type Json, type JsonObject } from './entry.js';
+import { isObject, sameJson, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import { parseLabels, type Label } from './labels.js';
 import { parsePortTypes, type PortTypes } from './portTypes.js';
 
@@ -96,14 +96,21 @@ export function referencedType(palette: Palette, owner: string, plain: string): 
 /** Inject and debug nodes begin and end most flows, so they are listed first. */
 const FIRST: readonly NodeType['button'][] = ['press', 'toggle', ''];
 
-/** Reads the palette; items that are no node types are left out. */
-export function parsePalette(data: unknown): Palette {
+/**
+ * Reads the palette; items that are no node types are left out. Unchanged types keep their schema
+ * from the `previous` palette, because a new one rebuilds an open form, which loses the focus.
+ */
+export function parsePalette(data: unknown, previous?: Palette): Palette {
+  const reused = (type: NodeType): NodeType => {
+    const old = previous?.get(type.type);
+    return old && sameJson(old, type) ? { ...type, schema: old.schema } : type;
+  };
   const list: readonly unknown[] = Array.isArray(data) ? data : [];
   const types = list
     .map(parseType)
     .filter(item => item !== null)
     .sort((one, other) => FIRST.indexOf(one.button) - FIRST.indexOf(other.button));
-  return new NodeTypes(types.map(item => [item.type, item]));
+  return new NodeTypes(types.map(item => [item.type, reused(item)]));
 }
 
 function parseType(data: unknown): NodeType | null {

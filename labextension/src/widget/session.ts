@@ -97,7 +97,7 @@ export class FlowSession {
         if (this.asking.take(message) || awareness.take(message) || this.code?.take(message))
           return;
         if (isObject(message) && message['kind'] === 'palette') {
-          this.palette = parsePalette(message['types']);
+          this.palette = parsePalette(message['types'], this.palette);
           this.notify();
           return;
         }

@@ -19,6 +19,17 @@ describe('the palette', () => {
     expect(parsePalette('nonsense').size).toBe(0);
   });
 
+  it('reuses the schemas of types that have not changed', () => {
+    const read = (label: string) => [
+      { type: 'x', schema: { properties: {} } },
+      { type: 'y', label }
+    ];
+    const before = parsePalette(read('old'));
+    const after = parsePalette(read('new'), before);
+    expect(after.get('x')?.schema).toBe(before.get('x')?.schema);
+    expect(after.get('y')?.label).toBe('new');
+  });
+
   it('begins with what flows begin and end with', () => {
     const types = [
       { type: 'catch' },
