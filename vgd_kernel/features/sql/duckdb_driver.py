@@ -291,7 +291,7 @@ class DuckDriver:
         self.load(table._replace(name=SOURCE))
         typed = ", ".join(
             f"{quoted(name)}::{type} AS {quoted(name)}"
-            if type.startswith(("DECIMAL", "TEXT"))
+            if type.startswith(("DECIMAL", "TEXT")) and "uuid" not in str(table.data[name].type)
             else quoted(name)
             for name, type in table.columns.items()
         )

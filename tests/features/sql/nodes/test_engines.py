@@ -1449,6 +1449,13 @@ def test_a_table_may_appear_after_the_check_of_if_not_exists(desk, url):
     assert "already exists" in outcome(desk, "CREATE TABLE @ (id BIGINT)")
 
 
+@only("duckdb")
+def test_a_new_table_keeps_uuids(desk):
+    desk.rows("", pd.DataFrame({"id": [UUID(int=5)]}), table=f"{desk.table}_x")
+    rows = desk.rows("SELECT id, typeof(id) AS type FROM @_x")
+    assert rows == [{"id": str(UUID(int=5)), "type": "UUID"}]
+
+
 def stored_and_read(desk, name, frame):
     """Return the table as a query gives it back, or None, and the warnings and errors."""
     remarks = []

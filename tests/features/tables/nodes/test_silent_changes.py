@@ -257,6 +257,13 @@ def test_unsigned_integers_keep_the_places_of_decimals(counts):
     assert (result.type.scale, warnings) == (4, [])
 
 
+def test_booleans_return_from_sqlite():
+    stored({"ok": [True, None, False]}, "a.sqlite")
+    cells = to_arrow(read_table("a.sqlite", Options(keeps_types=True)).frame)["ok"]
+    assert (cells.type, cells.to_pylist()) == (pa.bool_(), [True, None, False])
+    assert list(read_table("a.sqlite", Options()).frame["ok"].dropna()) == [1, 0]
+
+
 def test_dialing_prefixes_keep_their_plus_sign():
     assert list(read("country,prefix\nDE,+49\nUS,+1\n").frame["prefix"]) == ["+49", "+1"]
 

@@ -31,6 +31,11 @@ def added(expression, table=TABLE, column="result"):
     return node.apply(table)[0]
 
 
+def test_dates_may_be_written_as_in_sql():
+    table = added("day between date '2024-01-01' and TIMESTAMP '2024-01-31 10:00:00'")
+    assert list(table["result"]) == [True, False, False]
+
+
 @pytest.mark.parametrize(
     ("expression", "marked", "told"),
     [
@@ -52,6 +57,8 @@ def added(expression, table=TABLE, column="result"):
         ("n / (1 - 1)", "1 - 1", "Division by zero"),
         ("9 ^ 9 ^ 9", "9 ^ 9 ^ 9", "not a finite number"),
         ("city.upper()", ".", "lower(name)"),
+        ("cast(n as int)", "cast", "number(x)"),
+        ("nullif(n, 0)", "nullif", "if(a = b, null, a)"),
         ("__import__('os')", "__import__", "Unknown function"),
         ("(" * 21 + "n" + ")" * 21, "n", "limit is 20 levels"),
         ("n" + "+n" * 200, "n", "limit is 400"),

@@ -153,6 +153,8 @@ def test_a_partition_above_the_wildcards_gets_a_warning():
     Path("m=01/k=a").mkdir(parents=True)
     parquet.write_table(FLAGS, "m=01/k=a/t.parquet")
     assert "m=01 gives no column" in read_table("m=01/*/*.parquet", Options()).warnings[0]
+    for path in ("m=01/k=a", "m=01/k=a/t.parquet", "m=01/k=a/*.parquet"):
+        assert "k=a gives no column" in read_table(path, Options()).warnings[0]
     assert not read_table("m=*/*/*.parquet", Options()).warnings
 
 

@@ -53,6 +53,7 @@ _ALIASES = {
     "isna": "is_empty", "isblank": "is_empty", "ifnull": "coalesce", "fillna": "coalesce",
     "mid": "substring", "where": "if", "iif": "if", "ln": "log", "str": "text", "float": "number",
     "int": "floor", "lag": "previous", "cumsum": "running_sum", "edate": "add_months",
+    "nullif": "if(a = b, null, a)",
 }  # fmt: skip
 """Maps other tools' function names to ours, for "Did you mean" hints."""
 

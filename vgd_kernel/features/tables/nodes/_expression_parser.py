@@ -8,7 +8,7 @@
     comparison = sum {("=" | "!=" | "<" | …) sum} | sum "is" ["not"] "null" | sum ["not"] test
     test       = "in" "(" list ")" | "between" sum "and" sum | ("like" | "ilike") sum
     atom       = 1.5 | "text" | 'text' | true | false | null | column | `any column`
-               | function "(" list ")" | "(" expression ")" | case
+               | function "(" list ")" | "(" expression ")" | "date" 'text' | case
     case       = "case" [expression] {"when" expression "then" expression} ["else" expression] "end"
 
 A quote inside a string or a name is doubled. Backslashes are literal, so regular expressions need
@@ -60,7 +60,7 @@ _STRAYS = {
     "~": 'Use "not".',
     ";": "Separate arguments with commas.",
     "[": "Write a list as (1, 2), and a column as `unit price`.",
-    ".": "Use function call syntax: lower(name).",
+    ".": 'Call functions as in lower(name). Split objects into columns with "dates and text".',
     **dict.fromkeys("\"'`", "Add the closing quote."),
     **dict.fromkeys("“”„", 'Use straight quotes: "text".'),
 }
@@ -298,8 +298,14 @@ class _Parser:
             )
         if text.lower() == "case" and self._starts_case():
             return self._case(span)
+        if text.lower() in ("date", "timestamp") and self._next.kind == "text":
+            value = self._atom()
+            return Syntax("call", "date", (value,), value.span and (span[0], value.span[1]))
         if not self._take("("):
             return Syntax("column", text, span=span)
+        if text.lower() in ("cast", "try_cast"):
+            advice = "Use number(x), text(x) or date(x)."
+            raise wrong(f"Unknown function {text}", advice, self._field, span)
         items, closing = self._list()
         return Syntax("call", text.lower(), items, (span[0], closing[1]))
 

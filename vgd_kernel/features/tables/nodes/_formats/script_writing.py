@@ -158,7 +158,7 @@ def write_rows(
         raise ValueError("the incoming table is empty and has no columns")
     if len({name.encode().lower() for name in frame.columns}) < frame.shape[1]:
         raise ValueError("two columns have the same name, apart from case. Rename one of them")
-    kinds = {"i": "INTEGER", "u": "INTEGER", "b": "INTEGER", "f": "REAL", "M": "TIMESTAMP"}
+    kinds = {"i": "INTEGER", "u": "INTEGER", "b": "BOOLEAN", "f": "REAL", "M": "TIMESTAMP"}
     contents = {name: pd.api.types.infer_dtype(frame[name]) for name in frame.columns}
     for at, kind in declared.items():  # a column without values has its type too
         if match := re.match(r"date|decimal|\w*binary", str(kind)):

@@ -134,7 +134,7 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
     warnings: tuple[str, ...] = ()
     guard.check_path(path)
     if path.is_file():
-        return [Source(path.name, path, location)]
+        return [Source(path.name, path, location, warnings=_unread_key(path.parent))]
     if path.is_dir():
         top_level = (str(each) for each in path.iterdir() if each.is_file())
         names, warnings = _folder_tables(path, top_level, map(str, partition_files(path, guard)))
@@ -151,16 +151,11 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         names = _in_order(
             name for name in files if not (guard.allows_path(name) and is_side_file(Path(name)))
         )
-        if base != path.parent and is_partitioned(f"{base.name}/file"):
-            warnings = (
-                f"The folder {base.name} gives no column, because the pattern has no wildcard in "
-                "or before it. To get the column, read the folder above it and filter the rows.",
-            )
     if not names:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
-    warnings += (_DELTA_LAKE,) * (base / "_delta_log").is_dir()
+    warnings += _unread_key(base) + (_DELTA_LAKE,) * (base / "_delta_log").is_dir()
     leaves = (x for x in {Path(name).parent for name in names} if "=" in x.name)
     roots = {next(x for x in leaf.parents if "=" not in x.name) for leaf in leaves}
     unread = (x for root in roots - {path} for x in _partition_paths(root, guard))
@@ -169,6 +164,15 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         Source(label, Path(name), name, constants, warnings=warnings)
         for name, (label, constants) in zip(names, described, strict=True)
     ]
+
+
+def _unread_key(folder: Path) -> tuple[str, ...]:
+    """Warn if the folder in which reading starts is a partition."""
+    text = (
+        f"The folder {folder.name} gives no column, because the path has no wildcard in or before "
+        "it. To get the column, read the folder above it and filter the rows."
+    )
+    return (text,) * ("=" in folder.name and is_partitioned(f"{folder.name}/file"))
 
 
 def _partition_paths(folder: Path, guard: Guard) -> Iterator[str]:
