@@ -140,12 +140,28 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
         ("flow.set('door', 'open'); setTimeout(() => { flow.set('door', 'shut') }, 5)", ": door"),
         ("const s = flow.get('s'); s.busy = true; setTimeout(() => { s.busy = false }, 5)", ": s"),
         ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ": busy"),
+        ("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }", ": on"),
+        ("if (!flow.get('init')) { flow.set('f', x => x); flow.set('init', true) }", ": init"),
+        ("flow.set('busy', true); setTimeout(() => node.send(msg), 5)", ": busy"),
+        ("flow.set('n', flow.get('n') + 1); setTimeout(() => node.send({payload: 0}), 5)", ""),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
     ],
 )
 def test_what_a_restart_loses_is_named(code, names):
     losses = list(restart_losses(tab(code)[0]))
     assert [names in text for text, _ in losses] == [True] * bool(names)
+
+
+def test_a_flag_that_is_reset_at_the_start_is_no_loss():
+    [entry] = tab("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }")
+    assert not list(restart_losses({**entry, "initialize": "flow.set('on', false)"}))
+
+
+def test_the_reason_for_a_timer_in_an_object_names_it():
+    code = """const r = flow.get('r') || {}; const x = r[msg.topic] = r[msg.topic] || {};
+      clearTimeout(x.t); x.t = setTimeout(() => node.send({}), 5); flow.set('r', r)"""
+    [difference] = differences(tab(code)).values()
+    assert "timer handle" in difference.cause
 
 
 def test_tabs_count_together_only_if_something_connects_them():

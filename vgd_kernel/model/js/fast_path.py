@@ -110,6 +110,15 @@ _SETS_PROPERTY = re.compile(
     rf"|assign\(({_SCOPE}),"
 )
 _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
+_SETS_FLAG = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:true|1)\s*[,)]""")
+_RESETS = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:false|0|null|undefined)\s*[,)]""")
+_ENDS_IN_RESTART = re.compile(
+    r"\bset(?:Interval|Timeout)\b|\.set\([^,()]+,\s*(?:async|function|\w+\s*=>|\([^()]*\)\s*=>)"
+)
+_ONLY_SENDS = re.compile(
+    r"setTimeout\((?:\(\)\s*=>|function\s*\(\))[\s{]*"
+    r"(?:node\.(?:send|status)\([^()=]*\)[\s;]*)+[\s}]*,"
+)
 _MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|Interval))\b")
 
 
@@ -342,12 +351,23 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
     names = sorted(set(_USES_KEY.findall(source)).difference(handles))
-    if names and re.search(r"\b(?:setTimeout|await)\b", source):
-        text = f"A restart ends the timers that may change these keys: {', '.join(names)}"
-        yield text, "If one is a lock, reset it in On Start."
+    locks = _keys_of_timers(source).intersection(names)
+    if _ENDS_IN_RESTART.search(source):
+        locks.update(_SETS_FLAG.findall(source))
+    first_statements = re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0]
+    if locks := locks.difference(_RESETS.findall(first_statements)):
+        text = "A restart ends timers and drops stored functions, but restores these keys"
+        advice = "If one is a lock or marks something as started, reset it first in On Start."
+        yield f"{text}: {', '.join(sorted(locks))}", advice
     if names and is_emulated:
         text = f"A restart restores only the data of these keys: {', '.join(names)}"
         yield text, "Set links between them, and properties of dates or buffers, in On Start."
+
+
+def _keys_of_timers(source: str) -> set[str]:
+    """Return the context keys whose values a timeout, or code after ``await``, may change."""
+    rest = _ONLY_SENDS.sub("", source)
+    return set(_USES_KEY.findall(source)) if re.search(r"\b(?:setTimeout|await)\b", rest) else set()
 
 
 class _Groups:

@@ -410,7 +410,7 @@ class Effects:
         if name in _NO_DATA or owner == "res" or (owner == "req" and name not in _REQUEST_DATA):
             raise UnprovenError(f"{owner}.{name}")
         if any(each.startswith("Timeout") for each in value):
-            raise UnprovenError(name)
+            raise UnprovenError(name, "a property of what may be a timer handle")
         members = self._inspect(value)
         if self._take("("):
             return _Operand(self._call(f".{name or '[…]'}", value))
