@@ -260,6 +260,7 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
 
     from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
         as_declared,
+        is_unscaled,
         mixes_booleans,
         offsets_as_text,
     )
@@ -284,6 +285,8 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
             first, type = None if is_arrow else _first_object(cells), None
             if isinstance(first, datetime | time | list | dict):
                 cells = offsets_as_text(cells) or cells
+            elif first is None and hasattr(table, "attrs") and is_unscaled(table, name):
+                type = pyarrow.decimal128(38, 18)  # as in a Parquet file
             elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
                 cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
             array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)

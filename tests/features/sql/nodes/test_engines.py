@@ -29,7 +29,11 @@ from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.nodes.sql import Sql
 from vgd_kernel.features.sql.sqlite_times import compare_times
 from vgd_kernel.features.sql.statements import parse_script
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_objects,
+    from_arrow,
+    note_unscaled,
+)
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.runtime.append_log import store
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
@@ -1454,6 +1458,16 @@ def test_a_new_table_keeps_uuids(desk):
     desk.rows("", pd.DataFrame({"id": [UUID(int=5)]}), table=f"{desk.table}_x")
     rows = desk.rows("SELECT id, typeof(id) AS type FROM @_x")
     assert rows == [{"id": str(UUID(int=5)), "type": "UUID"}]
+
+
+@only("duckdb", POSTGRESQL)
+def test_calculated_decimals_without_values_are_stored_as_numbers(desk):
+    frame = note_unscaled(pd.DataFrame({"v": [None]}), "v")
+    with desk.start("", table=f"{desk.table}_x") as live:
+        for rows in (frame, pd.DataFrame({"v": [Decimal("10.5"), Decimal("9.25")]})):
+            assert "error" not in call(live, payload=rows)
+        assert not [line.text for line in live.logs() if line.level != "info"]
+    assert desk.rows("SELECT max(v) AS v FROM @_x") == [{"v": 10.5}]
 
 
 def stored_and_read(desk, name, frame):

@@ -57,6 +57,7 @@ def test_dates_may_be_written_as_in_sql():
         ("n / (1 - 1)", "1 - 1", "Division by zero"),
         ("9 ^ 9 ^ 9", "9 ^ 9 ^ 9", "not a finite number"),
         ("city.upper()", ".", "lower(name)"),
+        ("day + interval 1 day", "interval", "day + 1"),
         ("cast(n as int)", "cast", "number(x)"),
         ("nullif(n, 0)", "nullif", "if(a = b, null, a)"),
         ("__import__('os')", "__import__", "Unknown function"),

@@ -54,6 +54,24 @@ def values(step, table):
 
 
 @pytest.mark.integration
+@pytest.mark.parametrize("last", [0.25, None, 1 / 3, 2e7])
+@pytest.mark.parametrize("formula", ["round(a * f, 2)", "round_even(a * f * (1 + f) - f, 1)"])
+def test_rounded_decimals_and_floats_are_exact_in_memory_and_in_a_query(formula, last):
+    floats = [0.5, -0.005, 0.19, 1e-8, 9_999_999.5, 0.0, 2.675, 1.005, 7, 0.1, 0.7, 0.35, last]
+    table = table_of(0, (15, 2, 7), (15, 2, 2)).assign(f=pd.Series(floats, dtype="float64"))
+    step = AddColumn(column="x", mode="expression", expression=formula)
+    result = step.apply(table)[0]["x"]
+    with_objects = table.assign(f=table["f"].astype(object))
+    assert result.equals(step.apply(with_objects)[0]["x"])
+    try:
+        collected = lowering.collect(query_of(table, [(step, [])]), run)
+    except (lowering.NotLowered, pl.exceptions.PolarsError):
+        assert last not in (0.25, None) or "even" in formula
+    else:
+        assert collected.frame["x"].equals(result)
+
+
+@pytest.mark.integration
 @pytest.mark.parametrize(
     ("types", "always_fits"),
     [

@@ -193,11 +193,12 @@ async def _warn_of_untyped(ctx: Context, rows: Any, table: str, connection: Conn
         from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
             as_declared,
             has_source_type,
+            is_unscaled,
         )
 
         rows = as_declared(rows) if _empty_columns(rows, "O") else rows
         empty = _empty_columns(rows, "Of" if len(rows) else "O")
-        empty = [x for x in empty if not has_source_type(rows, x)]
+        empty = [x for x in empty if not (has_source_type(rows, x) or is_unscaled(rows, x))]
     if isinstance(rows, list) and rows and is_table(rows):
         empty = [name for name in rows[0] if all(row.get(name) is None for row in rows)]
     stored = {each["name"].lower() for each in await connection.tables()} if empty else set()

@@ -248,8 +248,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
             is_certain = any(part.kind == "text" and part.column is None for part in parts)
             return call(scope, "concat", parts if is_certain else [left, right], span)
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
-        code = f'decimal_math({scope.decimals(left)}, "{sign}", {scope.decimals(right)})'
-        return Value(code, "number", is_decimal=True)
+        return scope.decimal_math(left, sign, right)
     if sign in ("**", "//") and left.is_decimal and scope.table.frame is not None:
         cells = evaluate(scope.decimals(left), {scope.table.name: scope.table.frame})
         if getattr(getattr(cells.dtype, "pyarrow_dtype", None), "precision", 0) > 15:

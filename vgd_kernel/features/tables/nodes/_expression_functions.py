@@ -132,7 +132,11 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
         if first.kind == "duration" and name in (*_OF_DURATIONS, "rank"):
             first, kind = scope.to("duration", first), kind if name == "rank" else "duration"
         elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):
-            first, is_decimal = Value(f"as_decimals({scope.decimals(first)})", "number"), True
+            exact = scope.decimals(first)
+            if name.startswith("round") and (padded := scope.padded(exact)) != exact:
+                places = int(_fixed(scope, "digits", arguments[1])) if arguments[1:] else 0
+                exact, template = padded, f"as_decimals({template}, (38, {max(places, 0)}))"
+            first, is_decimal = Value(f"as_decimals({exact})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
         elif name == "length" and first.column and has_lists(scope.table, first.column):
             first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")

@@ -301,6 +301,9 @@ class _Parser:
         if text.lower() in ("date", "timestamp") and self._next.kind == "text":
             value = self._atom()
             return Syntax("call", "date", (value,), value.span and (span[0], value.span[1]))
+        if text.lower() == "interval" and self._next.kind in ("number", "text"):
+            advice = "Add a number of days, as in day + 1, or use add_months(day, 1)."
+            raise wrong("Unexpected interval", advice, self._field, span)
         if not self._take("("):
             return Syntax("column", text, span=span)
         if text.lower() in ("cast", "try_cast"):

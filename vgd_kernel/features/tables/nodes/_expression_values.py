@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 
 _CLOCK_TIME = r"([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d{1,6})?)?"
+_DECIMAL_MATH = 'decimal_math({}, "{}", {})'
 _NOUNS: dict[Kind, str] = {
     "number": "a number", "text": "text", "date": "a date", "boolean": "true or false",
     "other": "a value of another type", "unknown": "an empty value", "duration": "a duration",
@@ -127,6 +128,7 @@ class Scope:
         self.field = field
         self.may_be_na = self.may_gain_na = False
         self._decimal_forms: dict[str, Callable[[], Value]] = {}
+        self._operands: dict[str, tuple[str, str, str]] = {}
 
     def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
         """Return the error for a part of the expression."""
@@ -265,6 +267,27 @@ class Scope:
             return self.exact(value)
         number = self.to("number", value).constant
         return f"repeat_decimal({literal(getattr(number, 'digits', number))}, {self.table}.index)"
+
+    def decimal_math(self, left: Value, sign: str, right: Value) -> Value:
+        """Return the exact sum, difference or product of two values."""
+        operands = self.decimals(left), sign, self.decimals(right)
+        code = _DECIMAL_MATH.format(*operands)
+        self._operands[code] = operands
+        return Value(code, "number", is_decimal=True)
+
+    def padded(self, code: str) -> str:
+        """Return `decimal_math` code that is fast for floats too, but adds trailing zeros."""
+        if (frame := self.table.frame) is None or code not in self._operands:
+            return code
+
+        def operand(own: str) -> str:
+            if own in self._operands:
+                return self.padded(own)
+            is_float = evaluate(own, {self.table.name: frame}).dtype in ("float64", "Float64")
+            return f"padded_decimals({own})" if is_float else own
+
+        left, sign, right = self._operands[code]
+        return _DECIMAL_MATH.format(operand(left), sign, operand(right))
 
     def series(self, value: Value) -> Value:
         """Broadcast a scalar value to a Series."""

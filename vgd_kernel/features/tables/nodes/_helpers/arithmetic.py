@@ -46,6 +46,17 @@ def as_decimals(values: Any, digits: Any = None) -> Any:
     return decimal_objects(values) if cast is None else cast
 
 
+def padded_decimals(values: Any) -> Any:
+    """Return floats as decimals with 8 places; unchanged unless these hold all that they show."""
+    numbers = values.fillna(0).to_numpy("float64")
+    if not (abs(numbers) < 1e7).all():
+        return values
+    units = np.rint(numbers * 1e8)
+    if not np.array_equal(units / 1e8, numbers):
+        return values
+    return from_unscaled(units.astype("int64"), (15, 8), values.isna().to_numpy(), values.index)
+
+
 def repeat_decimal(value: Any, index: Any, precision: int = 0) -> Any:
     """Return a column of one number, with the digits that it shows."""
     if (number := to_decimal(value)) is not None and number.is_finite():
@@ -298,6 +309,7 @@ __all__ = (
     "integer_divisor",
     "integer_math",
     "is_among",
+    "padded_decimals",
     "repeat_decimal",
     "round_decimal",
     "round_down",

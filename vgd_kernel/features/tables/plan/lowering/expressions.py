@@ -337,10 +337,12 @@ class Translator:
         operands: dict[str, Term] = {}
         code = ast.unparse(self._over_operands(copy.deepcopy(node), operands))
         kind = Term(value).type
-        if kind.is_decimal() and any(
-            x.dtype.kind == "f" and x.value.nunique() > 1 for x in operands.values()
-        ):
-            raise NotLowered("It mixes decimals with a column of floats.")
+        has_floats = any(x.dtype.kind == "f" and x.value.nunique() > 1 for x in operands.values())
+        if kind.is_decimal() and has_floats and not code.startswith("padded_decimals("):
+            raise NotLowered(
+                "It mixes decimals with a column of floats. Put round(…) around the calculation, "
+                "or number(…) around the decimals."
+            )
         return _batched(code, operands, value)
 
     def _over_operands(self, node: ast.expr, operands: dict[str, Term]) -> ast.expr:
