@@ -73,10 +73,16 @@ def check_flow(
     return (*problems, *secret_store(registry).missing(document)) if is_local else problems
 
 
-def engines_of(document: FlowDocument, registry: Registry, *, is_deployed: bool = False) -> Islands:
+def engines_of(
+    document: FlowDocument,
+    registry: Registry,
+    *,
+    is_deployed: bool = False,
+    is_confined: bool = False,
+) -> Islands:
     """Return the part of a flow that this machine would run in Node-RED's runtime."""
     plan = compile_flow(document, registry, process_environment())
-    is_confined = flow_policy(plan, TRUSTED).confined
+    is_confined = is_confined or flow_policy(plan, TRUSTED).confined
     guarantees = Guarantees(is_confined, keeps_state=is_deployed, is_deployed=is_deployed)
     return choose_engines(plan, guarantees, runtime_services())
 
@@ -88,6 +94,15 @@ def deployment_warnings(document: FlowDocument, registry: Registry) -> list[Prob
     everywhere = engines_of(document, registry).warnings
     deployed = engines_of(document, registry, is_deployed=True).warnings
     return [warning for warning in deployed if warning not in everywhere]
+
+
+def sandbox_warnings(document: FlowDocument, registry: Registry) -> list[Problem]:
+    """Return warnings about differences from Node-RED that a deployment has only in a sandbox."""
+    if not differences(document):
+        return []
+    free = engines_of(document, registry, is_deployed=True).warnings
+    sandboxed = engines_of(document, registry, is_deployed=True, is_confined=True).warnings
+    return [warning for warning in sandboxed if warning not in free]
 
 
 def under_policy(document: FlowDocument, place: Place) -> FlowDocument:

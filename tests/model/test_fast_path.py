@@ -142,6 +142,7 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
         ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ": busy"),
         ("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }", ": on"),
         ("if (!flow.get('init')) { flow.set('f', x => x); flow.set('init', true) }", ": init"),
+        ("if (!flow.get('h')) flow.set('h', +setInterval(tick, 5))", ": h"),
         ("flow.set('busy', true); setTimeout(() => node.send(msg), 5)", ": busy"),
         ("flow.set('n', flow.get('n') + 1); setTimeout(() => node.send({payload: 0}), 5)", ""),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
@@ -155,6 +156,20 @@ def test_what_a_restart_loses_is_named(code, names):
 def test_a_flag_that_is_reset_at_the_start_is_no_loss():
     [entry] = tab("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }")
     assert not list(restart_losses({**entry, "initialize": "flow.set('on', false)"}))
+
+
+@pytest.mark.parametrize(
+    "setter",
+    [
+        "msg.go = !flow.get('on'); flow.set('on', true); return msg",
+        {"type": "change", "rules": [{"t": "set", "p": "on", "pt": "flow", "to": "true"}]},
+    ],
+)
+def test_the_flag_of_another_node_may_guard_a_timer(setter):
+    entries = tab(setter, "if (msg.go) setInterval(tick, 5)")
+    [(text, _)] = restart_losses(entries[1], entries)
+    assert text.endswith(": on")
+    assert not list(restart_losses(entries[1], tab(setter, z="other")))
 
 
 def test_the_reason_for_a_timer_in_an_object_names_it():

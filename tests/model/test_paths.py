@@ -156,6 +156,10 @@ def test_setting_the_length_of_a_list_resizes_it() -> None:
         paths.set(msg, "a.length", -1)
 
 
+def test_a_string_is_indexed_by_code_units() -> None:
+    assert paths.get({"a": "🌡abc"}, "a[2]") == "a"
+
+
 def test_deleting_takes_an_item_out_of_a_list() -> None:
     msg = {"a": [1, 2, 3], "b": {"c": 1}}
     assert paths.delete(msg, "a[1]")

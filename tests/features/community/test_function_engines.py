@@ -11,13 +11,14 @@ import pytest
 from ports import free_port
 from waiting import until
 
+from vgd_kernel.app import sandbox_warnings
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
-from vgd_kernel.model import FlowDocument
+from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowInvalidError, ThrownError
 from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.mustache import compile_template
@@ -60,6 +61,13 @@ def test_check_explains_the_choice_of_engine(tmp_path, capsys, code, note):
     (tmp_path / "a.json").write_text(json.dumps([FUNCTION | {"func": code, "wires": [[]]}]))
     main(["check", str(tmp_path / "a.json")])
     assert note in capsys.readouterr().out
+
+
+def test_a_sandboxed_deployment_has_warnings_of_its_own():
+    document = FlowDocument([FUNCTION | {"wires": [[]]}])
+    warning = sandbox_warnings(document, installed())[-1]
+    assert "cannot run it in a sandbox" in str(warning)
+    assert not sandbox_warnings(FlowDocument([FUNCTION | {"func": "return msg"}]), installed())
 
 
 def test_check_names_what_differs_only_in_a_deployment(tmp_path, capsys):

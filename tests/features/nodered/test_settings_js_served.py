@@ -148,6 +148,14 @@ def echoes(http, path):
         return socket.recv(PATIENCE_S) == "hi"
 
 
+def test_a_relayed_request_describes_the_clients_connection(tmp_path):
+    code = "msg.payload = [msg.req.get('connection'), msg.req.socket.localPort]"
+    directory(tmp_path, PLAIN, [route("ends", code)], {})
+    with Served(tmp_path, "plant.json") as served, client(served) as http:
+        served.next_line("Started flows")
+        assert http.get("/api/ends", auth=FAMILY).json() == ["keep-alive", http.base_url.port]
+
+
 @pytest.mark.parametrize("processes", [1, pytest.param(2, marks=pytest.mark.long)])
 def test_plain_settings_apply_to_python_tabs(tmp_path, processes):
     stored = {"context/count/flow.json": {"kwh": 4711}, "other/count/countf.json": {"n": 3}}

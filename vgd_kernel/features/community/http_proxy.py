@@ -290,7 +290,9 @@ class _Response:
 def _headers(scope: Any, facts: Mapping[str, Any]) -> Headers:
     """Return the headers to forward; a client cannot set its own identity."""
     is_secure = scope.get("scheme") in ("https", "wss")
-    caller = json.dumps({**facts, "client": scope.get("client"), "isSecure": is_secure})
+    connection = dict(scope["headers"]).get(b"connection", b"").decode("latin-1")
+    ends = {"client": scope.get("client"), "server": scope.get("server")}
+    caller = json.dumps({**facts, **ends, "isSecure": is_secure, "connection": connection})
     return [
         *(pair for pair in scope["headers"] if pair[0] not in _HOP_BY_HOP),
         (_CALLER, caller.encode()),

@@ -110,7 +110,9 @@ _SETS_PROPERTY = re.compile(
     rf"|assign\(({_SCOPE}),"
 )
 _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
-_SETS_FLAG = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:true|1)\s*[,)]""")
+_SETS_FLAG = re.compile(
+    rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:(?:true|1)\s*[,)]|(?:\+|Number\()set)"""
+)
 _RESETS = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:false|0|null|undefined)\s*[,)]""")
 _ENDS_IN_RESTART = re.compile(
     r"\bset(?:Interval|Timeout)\b|\.set\([^,()]+,\s*(?:async|function|\w+\s*=>|\([^()]*\)\s*=>)"
@@ -336,11 +338,13 @@ def sets_nested_property(entry: Entry) -> bool:
     return any(field in fields and re.search(r"[.\[$]", text) for field, text in texts)
 
 
-def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple[str, str]]:
+def restart_losses(
+    entry: Entry, others: Iterable[Entry] = (), *, is_emulated: bool = False
+) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do.
 
     A function *is emulated* if it runs on the Python engine despite a difference. That engine does
-    not examine the values that it saves.
+    not examine the values that it saves. Flags of the ``others`` on its tab may guard its timers.
     """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
@@ -354,14 +358,34 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
     locks = _keys_of_timers(source).intersection(names)
     if _ENDS_IN_RESTART.search(source):
         locks.update(_SETS_FLAG.findall(source))
-    first_statements = re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0]
-    if locks := locks.difference(_RESETS.findall(first_statements)):
-        text = "A restart ends timers and drops stored functions, but restores these keys"
+    resets = _reset_keys(entry)
+    if source and "setInterval" in str(entry.get("func")):
+        for other in (each for each in others if each.get("z") == entry.get("z")):
+            locks.update(_flags_of(other))
+            resets += _reset_keys(other)
+    if locks := locks.difference(resets):
+        text = "A restart ends timers and drops stored functions, but may restore these keys"
         advice = "If one is a lock or marks something as started, reset it first in On Start."
         yield f"{text}: {', '.join(sorted(locks))}", advice
     if names and is_emulated:
         text = f"A restart restores only the data of these keys: {', '.join(names)}"
         yield text, "Set links between them, and properties of dates or buffers, in On Start."
+
+
+def _reset_keys(entry: Entry) -> list[str]:
+    """Return the context keys that the first statements of On Start clear."""
+    return _RESETS.findall(re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0])
+
+
+def _flags_of(entry: Entry) -> list[str]:
+    """Return the context keys that a function or a change node sets to true."""
+    rules = entry.get("rules") if entry["type"] == "change" else None
+    return _SETS_FLAG.findall(str(entry.get("func"))) + [
+        str(rule.get("p"))
+        for rule in (rules if isinstance(rules, list) else ())
+        if isinstance(rule, Mapping)
+        if rule.get("pt") in ("flow", "global") and rule.get("to") in ("true", True, "1")
+    ]
 
 
 def _keys_of_timers(source: str) -> set[str]:

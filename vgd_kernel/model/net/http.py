@@ -145,6 +145,9 @@ class HttpResponse:
         self.warn: Callable[[str], None] | None = None
         self.count_status: Callable[[int], None] | None = None
 
+    def __repr__(self) -> str:
+        return "<HTTP response>"
+
     def answer(self, status: int, headers: Sequence[tuple[str, str]], body: Body) -> None:
         """Send the response, or only its headers if the body is a stream.
 

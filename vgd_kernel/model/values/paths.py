@@ -239,8 +239,9 @@ def read(value: Any, key: Any) -> Any:
             return value.inherited(key)
         return value.get(str(key), UNDEFINED) if item is UNDEFINED and type(key) is int else item
     if isinstance(value, (list, str, bytes, tuple, bytearray)):
+        value = code_units(value) if isinstance(value, str) else value
         if key == "length":
-            return len(code_units(value) if isinstance(value, str) else value)
+            return len(value)
         if type(value) is ArrayValue and key in value.named:
             return value.named[key]
         index = key if type(key) is int else int(key) if _is_index(key) else -1

@@ -113,4 +113,5 @@ def describe(
         "xhr": str(headers.get("x-requested-with", "")).lower() == "xmlhttprequest",
         "route": {"path": pattern},
         "socket": {"remoteAddress": address, "remotePort": port},
+        "connection": {"remoteAddress": address, "remotePort": port},
     }

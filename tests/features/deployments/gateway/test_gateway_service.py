@@ -175,7 +175,7 @@ async def test_deployments_on_different_workers_answer_at_one_address(machine):
 async def test_a_flow_sees_the_callers_address_cookies_and_upload(machine):
     code = """req = msg["req"]
 sizes = [file["size"] for file in req["files"]]
-msg["payload"] = [req["socket"], req["cookies"], req["hostname"], sizes]
+msg["payload"] = [req["socket"], req["connection"], req["cookies"], req["hostname"], sizes]
 return {**msg, "cookies": {"a": "1", "b": "2"}}"""
     async with machine.server(await machine.worker("a")) as service:
         url = await deploy(service, "up", hook("/up", code=code, method="post", upload=True))
@@ -189,7 +189,7 @@ return {**msg, "cookies": {"a": "1", "b": "2"}}"""
             session.post(url, data=form, headers=headers) as response,
         ):
             caller = {"remoteAddress": "127.0.0.1", "remotePort": port}
-            assert await response.json() == [caller, {"cart": "3"}, "127.0.0.1", [900_000]]
+            assert await response.json() == [caller, caller, {"cart": "3"}, "127.0.0.1", [900_000]]
             assert set(response.cookies) == {"a", "b"}
 
 

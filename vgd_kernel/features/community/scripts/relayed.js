@@ -12,8 +12,11 @@ const callerOf = req => req[CALLER] ?? {};
 function adopt(req) {
   const caller = (req[CALLER] = JSON.parse(req.headers['x-vgd-caller'] ?? '{}'));
   delete req.headers['x-vgd-caller'];
+  if (caller.connection) req.headers.connection ??= caller.connection;
   const [remoteAddress, remotePort] = caller.client ?? [];
-  const facts = { remoteAddress, remotePort, encrypted: caller.isSecure || undefined };
+  const [localAddress, localPort] = caller.server ?? [];
+  const encrypted = caller.isSecure || undefined;
+  const facts = { remoteAddress, remotePort, localAddress, localPort, encrypted };
   for (const [key, value] of Object.entries(facts))
     if (req.socket[key] !== value)
       Object.defineProperty(req.socket, key, { value, configurable: true });

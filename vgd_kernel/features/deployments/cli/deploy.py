@@ -6,7 +6,7 @@ import argparse
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.app import check_flow, deployment_warnings, types_for
+from vgd_kernel.app import check_flow, deployment_warnings, sandbox_warnings, types_for
 from vgd_kernel.cli import durations
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.options import read_pair, read_pairs
@@ -150,4 +150,7 @@ def run(arguments: argparse.Namespace) -> int:
             device_secrets=read_device_values(arguments.device_secrets),
             **origin,
         )
+        is_confined = deployment.get("sandbox", {}).get("enabled")  # the server may require it
+        for problem in sandbox_warnings(document, registry) if is_confined else ():
+            say(f"vgd: {problem.severity}: {problem}", error=True)
         return report(client, deployment, arguments)
