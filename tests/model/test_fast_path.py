@@ -169,7 +169,18 @@ def test_the_flag_of_another_node_may_guard_a_timer(setter):
     entries = tab(setter, "if (msg.go) setInterval(tick, 5)")
     [(text, _)] = restart_losses(entries[1], entries)
     assert text.endswith(": on")
-    assert not list(restart_losses(entries[1], tab(setter, z="other")))
+    assert not list(restart_losses(entries[1], entries[1:]))
+
+
+@pytest.mark.parametrize(
+    "wait",
+    ["setTimeout(() => node.send(msg), 5)", "await new Promise(r => setTimeout(r, 5)); return msg"],
+)
+def test_a_lock_may_be_released_after_the_node_that_waits(wait):
+    release = {"type": "change", "rules": [{"t": "delete", "p": "door", "pt": "flow"}]}
+    entries = tab("flow.set('door', 'open'); flow.set('n', msg.n); return msg", wait, release)
+    [(text, _)] = restart_losses(entries[1], entries)
+    assert text.endswith(": door")
 
 
 def test_the_reason_for_a_timer_in_an_object_names_it():

@@ -15,7 +15,7 @@ Whatever cannot be shown to hold counts as a difference.
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations
@@ -113,6 +113,7 @@ _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:
 _SETS_FLAG = re.compile(
     rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:(?:true|1)\s*[,)]|(?:\+|Number\()set)"""
 )
+_SETS_SHARED_KEY = re.compile(r"""\b(?:flow|global)\.set\(\s*['"`](\w+)['"`],(?!\s*set[TI])""")
 _RESETS = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:false|0|null|undefined)\s*[,)]""")
 _ENDS_IN_RESTART = re.compile(
     r"\bset(?:Interval|Timeout)\b|\.set\([^,()]+,\s*(?:async|function|\w+\s*=>|\([^()]*\)\s*=>)"
@@ -339,12 +340,12 @@ def sets_nested_property(entry: Entry) -> bool:
 
 
 def restart_losses(
-    entry: Entry, others: Iterable[Entry] = (), *, is_emulated: bool = False
+    entry: Entry, tab: Collection[Entry] = (), *, is_emulated: bool = False
 ) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do.
 
     A function *is emulated* if it runs on the Python engine despite a difference. That engine does
-    not examine the values that it saves. Flags of the ``others`` on its tab may guard its timers.
+    not examine the values that it saves. Other nodes of its ``tab`` may set its flags.
     """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
@@ -359,13 +360,15 @@ def restart_losses(
     if _ENDS_IN_RESTART.search(source):
         locks.update(_SETS_FLAG.findall(source))
     resets = _reset_keys(entry)
-    if source and "setInterval" in str(entry.get("func")):
-        for other in (each for each in others if each.get("z") == entry.get("z")):
-            locks.update(_flags_of(other))
-            resets += _reset_keys(other)
+    if source and re.search(r"\b(?:setInterval|setTimeout|await)\b", str(entry.get("func"))):
+        locks.update(_shared_flags(tab))
+        resets += (key for other in tab for key in _reset_keys(other))
     if locks := locks.difference(resets):
         text = "A restart ends timers and drops stored functions, but may restore these keys"
-        advice = "If one is a lock or marks something as started, reset it first in On Start."
+        advice = (
+            "If one is a lock or marks something as started, reset it first in On Start. To repair "
+            "a stuck deployment, use `vgd start NAME --clear-context KEY`."
+        )
         yield f"{text}: {', '.join(sorted(locks))}", advice
     if names and is_emulated:
         text = f"A restart restores only the data of these keys: {', '.join(names)}"
@@ -377,15 +380,20 @@ def _reset_keys(entry: Entry) -> list[str]:
     return _RESETS.findall(re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0])
 
 
-def _flags_of(entry: Entry) -> list[str]:
-    """Return the context keys that a function or a change node sets to true."""
-    rules = entry.get("rules") if entry["type"] == "change" else None
-    return _SETS_FLAG.findall(str(entry.get("func"))) + [
-        str(rule.get("p"))
-        for rule in (rules if isinstance(rules, list) else ())
-        if isinstance(rule, Mapping)
-        if rule.get("pt") in ("flow", "global") and rule.get("to") in ("true", True, "1")
-    ]
+def _shared_flags(tab: Iterable[Entry]) -> set[str]:
+    """Return the context keys that a node sets to true, or that several nodes set."""
+    flags, writers = set[str](), Counter[str]()
+    for entry in tab:
+        code = str(entry.get("func"))
+        flags.update(_SETS_FLAG.findall(code))
+        keys = set(_SETS_SHARED_KEY.findall(code))
+        rules = entry.get("rules") if entry["type"] == "change" else None
+        for rule in rules if isinstance(rules, list) else ():
+            if isinstance(rule, Mapping) and rule.get("pt") in ("flow", "global"):
+                keys.add(key := str(rule.get("p")))
+                flags.update([key] if rule.get("to") in ("true", True, "1") else ())
+        writers.update(keys)
+    return flags | {key for key, count in writers.items() if count > 1}
 
 
 def _keys_of_timers(source: str) -> set[str]:
