@@ -183,6 +183,14 @@ def test_a_lock_may_be_released_after_the_node_that_waits(wait):
     assert text.endswith(": door")
 
 
+@pytest.mark.parametrize("type", ["exec", "http request"])
+def test_a_lock_may_be_released_after_a_call(type):
+    take = "flow.set('busy', true); flow.set('seen', true); return msg"
+    entries = tab(take, {"type": type}, "flow.set('busy', false); return msg")
+    [(text, _)] = restart_losses(entries[1], entries)
+    assert text.endswith(": busy")
+
+
 def test_the_reason_for_a_timer_in_an_object_names_it():
     code = """const r = flow.get('r') || {}; const x = r[msg.topic] = r[msg.topic] || {};
       clearTimeout(x.t); x.t = setTimeout(() => node.send({}), 5); flow.set('r', r)"""

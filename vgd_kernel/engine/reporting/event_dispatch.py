@@ -214,13 +214,13 @@ def _details(error: str | BaseException) -> dict[str, Any]:
     """Return an exception's code, cause and stack; a `FlowError` must supply its own stack."""
     details: dict[str, Any] = {}
     if isinstance(error, BaseException):
+        code = getattr(error, "code", None)
+        if isinstance(code, (str, int)) and code != "":
+            details["code"] = code
         if not isinstance(error, FlowError):
             details["stack"] = "".join(traceback.format_exception(error, limit=-STACK_FRAMES))
         elif stack := getattr(error, "stack", ""):
             details["stack"] = stack
-        code = getattr(error, "code", None)
-        if isinstance(code, (str, int)) and code != "":
-            details["code"] = code
         if hasattr(error, "cause"):
             details["cause"] = error.cause
     return details

@@ -97,6 +97,9 @@ _SOURCES = frozenset({"http in", "inject", "mqtt in", "tcp in", "udp in", "watch
 _ONLY_WIRED = _INTERPRETERS | {"delay", "exec", "file in", "http request", "junction"}
 """The core nodes that get values only through their wires, unless they name a context."""
 
+_CALLERS = frozenset({"exec", "http request", "link call", "sql", "tcp request"})
+"""The nodes that wait for something outside, and whose waiting messages a restart may drop."""
+
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
 _EXPRESSION_FIELDS = {"propertyType": "property", "t": "v", "tot": "to", "v2t": "v2", "vt": "v"}
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
@@ -360,11 +363,13 @@ def restart_losses(
     if _ENDS_IN_RESTART.search(source):
         locks.update(_SETS_FLAG.findall(source))
     resets = _reset_keys(entry)
-    if source and re.search(r"\b(?:setInterval|setTimeout|await)\b", str(entry.get("func"))):
-        locks.update(_shared_flags(tab))
+    waits = source and re.search(r"\b(?:setInterval|setTimeout|await)\b", str(entry.get("func")))
+    if waits or entry["type"] in _CALLERS:
+        flags, shared = _flags_and_shared_keys(tab)
+        locks |= flags | shared if waits else flags & shared
         resets += (key for other in tab for key in _reset_keys(other))
     if locks := locks.difference(resets):
-        text = "A restart ends timers and drops stored functions, but may restore these keys"
+        text = "A restart ends timers, calls and stored functions, but may restore these keys"
         advice = (
             "If one is a lock or marks something as started, reset it first in On Start. To repair "
             "a stuck deployment, use `vgd start NAME --clear-context KEY`."
@@ -380,8 +385,8 @@ def _reset_keys(entry: Entry) -> list[str]:
     return _RESETS.findall(re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0])
 
 
-def _shared_flags(tab: Iterable[Entry]) -> set[str]:
-    """Return the context keys that a node sets to true, or that several nodes set."""
+def _flags_and_shared_keys(tab: Iterable[Entry]) -> tuple[set[str], set[str]]:
+    """Return the context keys that a node sets to true, and those that several nodes set."""
     flags, writers = set[str](), Counter[str]()
     for entry in tab:
         code = str(entry.get("func"))
@@ -393,7 +398,7 @@ def _shared_flags(tab: Iterable[Entry]) -> set[str]:
                 keys.add(key := str(rule.get("p")))
                 flags.update([key] if rule.get("to") in ("true", True, "1") else ())
         writers.update(keys)
-    return flags | {key for key, count in writers.items() if count > 1}
+    return flags, {key for key, count in writers.items() if count > 1}
 
 
 def _keys_of_timers(source: str) -> set[str]:
