@@ -97,7 +97,7 @@ _SOURCES = frozenset({"http in", "inject", "mqtt in", "tcp in", "udp in", "watch
 _ONLY_WIRED = _INTERPRETERS | {"delay", "exec", "file in", "http request", "junction"}
 """The core nodes that get values only through their wires, unless they name a context."""
 
-_CALLERS = frozenset({"exec", "http request", "link call", "sql", "tcp request"})
+_CALLERS = frozenset({"exec", "http request", "link call", "tcp request"})
 """The nodes that wait for something outside, and whose waiting messages a restart may drop."""
 
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
