@@ -135,15 +135,7 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
     [
         ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
         ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
-        ("flow.set('busy', true); setTimeout(release)", ": busy"),
         ("context['a'] = 1; Object.assign(flow, {b: 1})", "context.a, flow"),
-        ("flow.set('door', 'open'); setTimeout(() => { flow.set('door', 'shut') }, 5)", ": door"),
-        ("const s = flow.get('s'); s.busy = true; setTimeout(() => { s.busy = false }, 5)", ": s"),
-        ("flow.set('busy', true); setTimeout(() => { flow.set('busy', false) }, 5)", ": busy"),
-        ("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }", ": on"),
-        ("if (!flow.get('init')) { flow.set('f', x => x); flow.set('init', true) }", ": init"),
-        ("if (!flow.get('h')) flow.set('h', +setInterval(tick, 5))", ": h"),
-        ("flow.set('busy', true); setTimeout(() => node.send(msg), 5)", ": busy"),
         ("flow.set('n', flow.get('n') + 1); setTimeout(() => node.send({payload: 0}), 5)", ""),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),
     ],
@@ -151,44 +143,6 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
 def test_what_a_restart_loses_is_named(code, names):
     losses = list(restart_losses(tab(code)[0]))
     assert [names in text for text, _ in losses] == [True] * bool(names)
-
-
-def test_a_flag_that_is_reset_at_the_start_is_no_loss():
-    [entry] = tab("if (!flow.get('on')) { flow.set('on', true); setInterval(tick, 5) }")
-    assert not list(restart_losses({**entry, "initialize": "flow.set('on', false)"}))
-
-
-@pytest.mark.parametrize(
-    "setter",
-    [
-        "msg.go = !flow.get('on'); flow.set('on', true); return msg",
-        {"type": "change", "rules": [{"t": "set", "p": "on", "pt": "flow", "to": "true"}]},
-    ],
-)
-def test_the_flag_of_another_node_may_guard_a_timer(setter):
-    entries = tab(setter, "if (msg.go) setInterval(tick, 5)")
-    [(text, _)] = restart_losses(entries[1], entries)
-    assert text.endswith(": on")
-    assert not list(restart_losses(entries[1], entries[1:]))
-
-
-@pytest.mark.parametrize(
-    "wait",
-    ["setTimeout(() => node.send(msg), 5)", "await new Promise(r => setTimeout(r, 5)); return msg"],
-)
-def test_a_lock_may_be_released_after_the_node_that_waits(wait):
-    release = {"type": "change", "rules": [{"t": "delete", "p": "door", "pt": "flow"}]}
-    entries = tab("flow.set('door', 'open'); flow.set('n', msg.n); return msg", wait, release)
-    [(text, _)] = restart_losses(entries[1], entries)
-    assert text.endswith(": door")
-
-
-@pytest.mark.parametrize("type", ["exec", "http request"])
-def test_a_lock_may_be_released_after_a_call(type):
-    take = "flow.set('busy', true); flow.set('seen', true); return msg"
-    entries = tab(take, {"type": type}, "flow.set('busy', false); return msg")
-    [(text, _)] = restart_losses(entries[1], entries)
-    assert text.endswith(": busy")
 
 
 def test_the_reason_for_a_timer_in_an_object_names_it():

@@ -257,6 +257,8 @@ class Run:
         self.tracer.configure()
         self._folder.take(self._components.plan, installation)
         self._has_started = True
+        if self.options.persister is not None and self.options.persister.snapshot:
+            self._starter.hosts.release_locks(self._nodes)
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
         self.custody.resume()
         self._check_imports(self._nodes)

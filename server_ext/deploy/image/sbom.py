@@ -19,8 +19,8 @@ from urllib.parse import quote
 Component = dict[str, Any]
 
 SANDBOX_LIBRARIES = (
-    "assert", "events", "js-yaml", "jsonata", "moment", "moment-timezone", "node-inspect-extracted",
-    "path-unified", "readable-stream", "sax", "sucrase", "whatwg-url",
+    "acorn", "assert", "events", "js-yaml", "jsonata", "moment", "moment-timezone",
+    "node-inspect-extracted", "path-unified", "readable-stream", "sax", "sucrase", "whatwg-url",
 )  # fmt: skip
 """The packages that ``labextension/libraries`` bundles for V8. They are dev dependencies."""
 

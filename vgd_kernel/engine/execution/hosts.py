@@ -438,6 +438,15 @@ class Hosts:
     ) -> Loans:
         return Loans(self._components.contexts, recall, remove)
 
+    def release_locks(self, restarted: Iterable[str]) -> None:
+        """Release the locks in contexts that the ended timers and calls of some nodes held."""
+        from vgd_kernel.engine.state.stale_locks import release_stale_locks
+
+        components = self._components
+        nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
+        for id, text in release_stale_locks(components.contexts, nodes, restarted, holding):
+            components.reports.log(components.nodes.get(id), "warn", text)
+
     def env(self, container: str, group: str, name: str) -> Any:
         return self._components.plan.environment.scope({"z": container, "g": group}).get(name)
 

@@ -133,15 +133,10 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
             del inexact[id]  # no engine can run it
 
     def losses(emulated: Container[str]) -> list[Problem]:
-        tabs: dict[str, list[Entry]] = {}
-        for node in plan.nodes.values():
-            tabs.setdefault(_tab(plan, node), []).append(node.entry)
         return [
             _warning(node, *loss)
             for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
-            for loss in restart_losses(
-                node.entry, tabs[_tab(plan, node)], is_emulated=id in emulated
-            )
+            for loss in restart_losses(node.entry, is_emulated=id in emulated)
         ]
 
     if not (inexact or demand or plan.has_guests or guarantees.in_node_red):

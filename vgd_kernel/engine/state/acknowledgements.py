@@ -452,6 +452,10 @@ class Custody:
                 entries += node.inbox.target, msg
         self._queue.queue_all_first(entries)
 
+    def restored_receivers(self) -> set[str]:
+        """Return the nodes to which `resume` will deliver pending messages."""
+        return {piece["node"] for piece in self._restored}
+
     def resume(self) -> None:
         """Deliver the pending messages of the last checkpoint; the nodes have started."""
         self._report_unsaved()

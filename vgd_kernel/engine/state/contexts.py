@@ -133,6 +133,12 @@ class Contexts:
         pieces = (piece for held, _ in self.holders.values() for piece in islice(held(), 2))
         return any(message_in(each) is not None or group_in(each) is not None for each in pieces)
 
+    def nodes_with_messages(self) -> set[str]:
+        """Return the nodes that hold a message, or get one again from the last checkpoint."""
+        held = {id: state.get(HELD, ()) for id, state in self.all_states().items()} | self.logs
+        holders = {id for id, pieces in held.items() if any(map(message_in, pieces))}
+        return holders | (self.custody.restored_receivers() if self.custody else set())
+
     def take_orphans(self) -> list[tuple[str, list[Any]]]:
         """Remove and return the logs that no started node has claimed."""
         logs, self.logs, self.log_modes = self.logs, {}, {}

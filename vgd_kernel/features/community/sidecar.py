@@ -369,6 +369,7 @@ class NodeRedSidecar:
         self._view.log("error", f"Node.js {ending.reason} and is restarting.{last}")
         suspect, is_guilty = self._crashes.judge(ending, mark, self._loaded.values())
         self._hosted.blame(ending, suspect, is_guilty=is_guilty)
+        self._view.release_locks(self._hosted.by_id)
         if is_guilty and suspect and suspect.kind == "package" and suspect.name in self._loaded:
             reason = f"Node.js {ending.reason} in its code. Update or remove it."
             self._leave_out([self._loaded[suspect.name]], reason)

@@ -181,6 +181,9 @@ class RunView(Protocol):
             remove: Notifies the process that a scope of a store was removed.
         """
 
+    def release_locks(self, restarted: Iterable[str]) -> None:
+        """Release the locks in contexts that the ended timers and calls of some nodes held."""
+
     def watching(self) -> WatchState:
         """Return what the host must report now."""
 

@@ -15,7 +15,7 @@ Whatever cannot be shown to hold counts as a difference.
 from __future__ import annotations
 
 import re
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations
@@ -97,9 +97,6 @@ _SOURCES = frozenset({"http in", "inject", "mqtt in", "tcp in", "udp in", "watch
 _ONLY_WIRED = _INTERPRETERS | {"delay", "exec", "file in", "http request", "junction"}
 """The core nodes that get values only through their wires, unless they name a context."""
 
-_CALLERS = frozenset({"exec", "http request", "link call", "tcp request"})
-"""The nodes that wait for something outside, and whose waiting messages a restart may drop."""
-
 _EXPRESSIONS = frozenset({"jsonata", "jsonata_exp", "re", "reduce", "regex"})
 _EXPRESSION_FIELDS = {"propertyType": "property", "t": "v", "tot": "to", "v2t": "v2", "vt": "v"}
 _TARGETS = frozenset({"field", "outproperty", "p", "property", "propertyOut"})
@@ -113,18 +110,6 @@ _SETS_PROPERTY = re.compile(
     rf"|assign\(({_SCOPE}),"
 )
 _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
-_SETS_FLAG = re.compile(
-    rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:(?:true|1)\s*[,)]|(?:\+|Number\()set)"""
-)
-_SETS_SHARED_KEY = re.compile(r"""\b(?:flow|global)\.set\(\s*['"`](\w+)['"`],(?!\s*set[TI])""")
-_RESETS = re.compile(rf"""{_SCOPE}\.set\(\s*['"`](\w+)['"`],\s*(?:false|0|null|undefined)\s*[,)]""")
-_ENDS_IN_RESTART = re.compile(
-    r"\bset(?:Interval|Timeout)\b|\.set\([^,()]+,\s*(?:async|function|\w+\s*=>|\([^()]*\)\s*=>)"
-)
-_ONLY_SENDS = re.compile(
-    r"setTimeout\((?:\(\)\s*=>|function\s*\(\))[\s{]*"
-    r"(?:node\.(?:send|status)\([^()=]*\)[\s;]*)+[\s}]*,"
-)
 _MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|Interval))\b")
 
 
@@ -342,13 +327,11 @@ def sets_nested_property(entry: Entry) -> bool:
     return any(field in fields and re.search(r"[.\[$]", text) for field, text in texts)
 
 
-def restart_losses(
-    entry: Entry, tab: Collection[Entry] = (), *, is_emulated: bool = False
-) -> Iterator[tuple[str, str]]:
+def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple[str, str]]:
     """Yield what a restart cannot restore of a function's context values, and what to do.
 
     A function *is emulated* if it runs on the Python engine despite a difference. That engine does
-    not examine the values that it saves. Other nodes of its ``tab`` may set its flags.
+    not examine the values that it saves.
     """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
@@ -359,52 +342,9 @@ def restart_losses(
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
     names = sorted(set(_USES_KEY.findall(source)).difference(handles))
-    locks = _keys_of_timers(source).intersection(names)
-    if _ENDS_IN_RESTART.search(source):
-        locks.update(_SETS_FLAG.findall(source))
-    resets = _reset_keys(entry)
-    waits = source and re.search(r"\b(?:setInterval|setTimeout|await)\b", str(entry.get("func")))
-    if waits or entry["type"] in _CALLERS:
-        flags, shared = _flags_and_shared_keys(tab)
-        locks |= flags | shared if waits else flags & shared
-        resets += (key for other in tab for key in _reset_keys(other))
-    if locks := locks.difference(resets):
-        text = "A restart ends timers, calls and stored functions, but may restore these keys"
-        advice = (
-            "If one is a lock or marks something as started, reset it first in On Start. To repair "
-            "a stuck deployment, use `vgd start NAME --clear-context KEY`."
-        )
-        yield f"{text}: {', '.join(sorted(locks))}", advice
     if names and is_emulated:
         text = f"A restart restores only the data of these keys: {', '.join(names)}"
         yield text, "Set links between them, and properties of dates or buffers, in On Start."
-
-
-def _reset_keys(entry: Entry) -> list[str]:
-    """Return the context keys that the first statements of On Start clear."""
-    return _RESETS.findall(re.split(r"\bif\b|=>|\{", str(entry.get("initialize")))[0])
-
-
-def _flags_and_shared_keys(tab: Iterable[Entry]) -> tuple[set[str], set[str]]:
-    """Return the context keys that a node sets to true, and those that several nodes set."""
-    flags, writers = set[str](), Counter[str]()
-    for entry in tab:
-        code = str(entry.get("func"))
-        flags.update(_SETS_FLAG.findall(code))
-        keys = set(_SETS_SHARED_KEY.findall(code))
-        rules = entry.get("rules") if entry["type"] == "change" else None
-        for rule in rules if isinstance(rules, list) else ():
-            if isinstance(rule, Mapping) and rule.get("pt") in ("flow", "global"):
-                keys.add(key := str(rule.get("p")))
-                flags.update([key] if rule.get("to") in ("true", True, "1") else ())
-        writers.update(keys)
-    return flags, {key for key, count in writers.items() if count > 1}
-
-
-def _keys_of_timers(source: str) -> set[str]:
-    """Return the context keys whose values a timeout, or code after ``await``, may change."""
-    rest = _ONLY_SENDS.sub("", source)
-    return set(_USES_KEY.findall(source)) if re.search(r"\b(?:setTimeout|await)\b", rest) else set()
 
 
 class _Groups:

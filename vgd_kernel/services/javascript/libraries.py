@@ -2,7 +2,7 @@
 
 The libraries are bundled when the package is built (``labextension/libraries``). Those that nodes
 call from Python (js-yaml, sax, moment) run in one isolate for the whole process, which keeps
-nothing between calls and never sees an author's code.
+nothing between calls and never runs an author's code.
 """
 
 from __future__ import annotations

@@ -1,0 +1,171 @@
+"""A restart ends timers and calls, and must not restore the locks that they would release."""
+
+import copy
+import os
+import signal
+
+import pytest
+
+from vgd_kernel.engine.planning.compile import compile_flow
+from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.stale_locks import release_stale_locks
+from vgd_kernel.model import FlowDocument, installed
+from vgd_kernel.services.contexts.persistence import FilePersister
+
+TAKE = "if (flow.get('k')) return; flow.set('k', true);"
+FREE = "flow.set('k', false);"
+TIMER = f"setTimeout(() => {{ {FREE} }}, 9);"
+SLEEP = "await new Promise(r => setTimeout(r, 9));"
+REQUEST = {"type": "http request"}
+SWITCH = {"type": "switch", "property": "k", "propertyType": "flow", "rules": [{"t": "null"}]}
+
+
+def change(to):
+    return {
+        "type": "change",
+        "rules": [{"t": "set", "p": "k", "pt": "flow", "to": to, "tot": "bool"}],
+    }
+
+
+def restore(values, *chain, holding=()):
+    """Return the flow context of a chain of nodes after a restart, and the warnings."""
+    entries = [
+        {"id": f"n{n}", "z": "t", "type": "function", "wires": [[f"n{n + 1}"]]}
+        | ({"func": node} if isinstance(node, str) else node)
+        for n, node in enumerate(chain)
+    ]
+    entries[-1]["wires"] = [[]]
+    plan = compile_flow(FlowDocument([{"id": "t", "type": "tab"}, *entries]), installed(), {})
+    assert len(plan.nodes) == len(chain)
+    contexts = Contexts(plan.flow, {}, {"contexts": {"memory": {"t": copy.deepcopy(values)}}})
+    warnings = [text for _, text in release_stale_locks(contexts, plan.nodes, plan.nodes, holding)]
+    return contexts.read("t"), warnings
+
+
+@pytest.mark.parametrize(
+    ("value", "chain"),
+    [
+        (True, [TAKE + TIMER]),
+        (True, [{"func": f"let a: number; {TAKE} {TIMER}", "language": "typescript"}]),
+        (True, [f"{TAKE} try {{ {SLEEP} if (msg.a) return }} finally {{ {FREE} }}"]),
+        (True, [f"{TAKE} fs.readFile(msg.path, () => {{ {FREE} }})"]),
+        (True, [f"{TAKE} setInterval(() => flow.set('n', flow.get('n') + 1), 9)"]),
+        (True, [f"{TAKE} tick(); function tick() {{ setTimeout(tick, 9) }}"]),
+        (True, [f"{TAKE} while (msg.more) {{ {SLEEP} }}"]),
+        (True, [f"{TAKE} flow.set('tools', {{twice(x) {{ return 2 * x }}}})"]),
+        (True, [{"initialize": f"{TAKE} setInterval(tick, 9)"}]),
+        (True, [f"let k = flow.get('k'); if (!k) {{ k = true; {TIMER} }} flow.set('k', k)"]),
+        (True, [(TAKE + TIMER).replace("'k'", "msg.topic")]),
+        (False, [f"{FREE} setTimeout(() => flow.set('k', true), 9)"]),
+        ("open", ["flow.set('k', 'open'); setTimeout(() => flow.set('k', 'shut'), 9)"]),
+        (17, ["if (!flow.get('k')) flow.set('k', +setInterval(tick, 9))"]),
+        (17, [TAKE.replace("true", "Date.now()") + TIMER]),
+        (3, [TAKE.replace("true", "9") + "setInterval(() => flow.set('k', flow.get('k') - 1), 9)"]),
+        (2, [f"flow.set('k', flow.get('k') + 1); {SLEEP} flow.set('k', flow.get('k') - 1)"]),
+        (True, [TAKE, REQUEST, FREE]),
+        (True, [TAKE, "setTimeout(() => node.send(msg), 9)", change("false")]),
+        (True, [SWITCH, change("true"), REQUEST, change("false")]),
+        (True, [SWITCH, change("true"), "setInterval(tick, 9)"]),
+    ],
+)
+def test_a_lock_is_left_out_and_data_stays(value, chain):
+    values, warnings = restore({"k": value, "n": 5}, *chain)
+    assert values == {"n": 5}
+    assert [text.endswith("were reset: 'k'.") for text in warnings] == [True]
+
+
+def test_a_lock_inside_an_object_is_reset_beside_its_data():
+    code = """const all = flow.get('all') || {}, one = all[msg.topic] ??= {mode: 'idle', n: 0};
+      one.n++;
+      if (one.mode === 'idle') { one.mode = 'run'; setTimeout(() => { one.mode = 'idle' }, 9) }
+      flow.set('all', all)"""
+    values, [warning] = restore({"all": {"a": {"mode": "run", "n": 3}, "b": {"mode": "off"}}}, code)
+    assert values == {"all": {"a": {"mode": "idle", "n": 3}, "b": {"mode": "off"}}}
+    assert warning.endswith("'all.a.mode'.")
+
+
+def test_a_computed_key_does_not_match_the_keys_of_other_code():
+    code = (TAKE + TIMER).replace("'k'", "`${msg.topic}`")
+    assert restore({"pump": True, "k": True}, code, change("true"))[0] == {"k": True}
+
+
+@pytest.mark.parametrize(
+    ("value", "chain"),
+    [
+        (4, ["flow.set('k', flow.get('k') + 1); setTimeout(() => node.send(msg), 9)"]),
+        (True, ["flow.set('k', !flow.get('k')); setTimeout(() => node.status({}), 9)"]),
+        (True, ["if (flow.get('k')) setInterval(tick, 9)"]),
+        (True, [{"initialize": "setInterval(() => { if (cold()) flow.set('k', true) }, 9)"}]),
+        (True, [TAKE, REQUEST]),
+        (True, [f"{TAKE} msg.items.forEach(() => {{ {FREE} }})"]),
+        (False, [TAKE + TIMER]),
+    ],
+)
+def test_data_beside_a_timer_stays_without_a_warning(value, chain):
+    assert restore({"k": value}, *chain) == ({"k": value}, [])
+
+
+@pytest.mark.parametrize(
+    ("value", "chain"),
+    [
+        ([1], ["const k = flow.get('k'); if (k.push(1) === 1) setTimeout(() => k.pop(), 9)"]),
+        (7, ["const k = flow.get('k') + 1; flow.set('k', k); if (k < 2) setInterval(tick, 9)"]),
+        (7, [f"flow.set('k', flow.get('k') + 1); {SLEEP} if (a) flow.set('k', flow.get('k') - 1)"]),
+        (True, [f"if (msg.manual) flow.set('k', true); else {{ {TAKE} {TIMER} }}"]),
+        (True, [{"func": TAKE + TIMER, "initialize": "if (flow.get('k')) setTimeout(stop, 9)"}]),
+        (True, [{"func": TAKE + TIMER, "initialize": f"if (flow.get('k')) {TIMER}"}]),
+        (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
+        (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),
+        (True, [TAKE, REQUEST, f"if (msg.statusCode > 299) {FREE}"]),
+    ],
+)
+def test_a_value_that_could_be_data_stays_with_a_warning(value, chain):
+    values, [warning] = restore({"k": value}, *chain)
+    assert values == {"k": value}
+    assert "kept these context values: 'k'." in warning
+
+
+def test_a_lock_stays_for_a_message_that_is_delivered_again():
+    assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"})[0] == {"k": True}
+    assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}
+
+
+def test_code_that_is_too_complex_gets_a_warning():
+    calls = "".join(f"function f{n}() {{ f{n + 1}(); f{n + 1}() }}" for n in range(25))
+    values, [warning] = restore({"k": True}, f"{calls} f0(); {TAKE} {TIMER}")
+    assert values == {"k": True}
+    assert "too complex" in warning
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+@pytest.mark.parametrize("nodejs", [{}, {"node": "no-such-node"}])
+async def test_timers_start_again_after_each_restart(make_palette, tmp_path, nodejs):
+    code = """const polled = context.get('polled') ?? new Set();
+      context.set('polled', polled);
+      if (polled.has(msg.topic)) return null;
+      polled.add(msg.topic);
+      setInterval(() => {}, 1e6);
+      flow.set('starts', (flow.get('starts') ?? 0) + 1);
+      return {payload: flow.get('starts')}"""
+    palette = make_palette(**nodejs)
+    entries = [{"id": "f", "type": "function", "func": code, "wires": [["out"]]}]
+    for starts in (1, 2, 3):
+        async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+            assert [msg["payload"] for msg in await flow.ask("f", topic="a")] == [starts]
+            assert await flow.ask("f", topic="a") == []
+            assert any("were reset: 'polled.a'" in line for line in flow.log) == (starts > 1)
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_timer_starts_again_after_nodejs_has_crashed(make_palette):
+    code = f"{TAKE} setInterval(() => {{}}, 1e6); return {{payload: process.pid}}"
+    libs = [{"var": "process", "module": "process"}]
+    entries = [{"id": "f", "type": "function", "func": code, "libs": libs, "wires": [["out"]]}]
+    async with make_palette().run(entries) as flow:
+        [first] = await flow.ask("f")
+        os.kill(first["payload"], signal.SIGKILL)
+        await flow.until(lambda: any("were reset: 'k'" in line for line in flow.log))
+        [second] = await flow.ask("f")
+        assert second["payload"] != first["payload"]

@@ -1,0 +1,376 @@
+"""Releases the locks in restored contexts whose timers or calls ended with the previous process.
+
+Node-RED's memory store ends together with the timers, so flows keep flags such as ``busy`` or
+``started`` there. If only the flag is restored, the flow waits forever. A value is a *lock* if
+
+* it is set before a wait and always reset after it, in the same node or further downstream, or
+* it is set together with something endless, such as an interval.
+
+The decision needs only the flow, so it also holds after a crash and for state of earlier versions.
+A value that could also be data is kept, and a warning names it.
+"""
+
+import json
+import re
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from fnmatch import fnmatchcase
+from glob import escape
+from typing import Any, NamedTuple
+
+from vgd_kernel.engine.planning.compile import NodePlan
+from vgd_kernel.engine.state.context_store import NamedStore
+from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
+from vgd_kernel.model.document.wiring import reachable
+from vgd_kernel.model.errors import ExpressionError, VgdError
+from vgd_kernel.model.js.context_writes import (
+    COMPUTED,
+    ContextWrites,
+    Place,
+    Value,
+    Wait,
+    Write,
+    constant,
+)
+from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.libraries import process_engine
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.services import JavaScriptFactory
+
+_CALLERS = frozenset({"exec", "file", "file in", "http request", "link call", "tcp request"})
+"""The core nodes that wait for something outside, and whose messages a restart may drop."""
+
+_WAITS = re.compile(r"=>|\b(?:await|function|new|setInterval|setTimeout)\b|[{,]\s*\w+\(")
+_MAX_NAMES = 20
+
+
+class Lock(NamedTuple):
+    """The write that takes a lock, and the lock's value while it is taken and while it is free."""
+
+    take: Write
+    taken: Any
+    free: Any = UNDEFINED
+
+    def is_taken(self, value: Any) -> bool:
+        if self.taken is COMPUTED:
+            return isinstance(value, str | int | float) and bool(value) and value != self.free
+        return type(value) is type(self.taken) and bool(value == self.taken)
+
+
+def release_stale_locks(
+    contexts: Contexts,
+    nodes: Mapping[str, NodePlan],
+    restarted: Iterable[str],
+    holding: Collection[str],
+) -> Iterator[tuple[str, str]]:
+    """Release the locks of restarted nodes, and yield the node ID and text of each warning.
+
+    ``holding`` has the nodes that still have messages, which may release a lock themselves.
+    """
+    stores = [s for s in contexts.stores.values() if s.backend is None and not s.writes_through]
+    if not any(values for store in stores for values in store.last_known.values()):
+        return
+    restarted = [id for id in restarted if id in nodes and _may_wait(nodes[id])]
+    if not restarted:
+        return
+    flow = _Flow(contexts, nodes, holding)
+    yield from flow.failures.items()
+    results = {id: flow.locks_and_suspects(id) for id in restarted if flow.has_waits(id)}
+    takes = [lock.take for locks, _ in results.values() for lock in locks]
+    known: list[Lock] = []
+    for id, (locks, _) in results.items():
+        released: list[Sequence[Any]] = []
+        for lock in (lock for lock in locks if flow.is_only_a_lock(lock, takes)):
+            known.append(lock)
+            released += (path for store in stores for path in _release(store, lock, flow.writes))
+        if released:
+            text = "The restart ended its timers and calls, so these context values were reset"
+            yield id, f"{text}: {_names(released)}."
+    for id, (_, suspects) in results.items():
+        kept = [
+            path
+            for suspect in suspects
+            for store in stores
+            for path, value in _matches(store.values, suspect.place)
+            if _may_be_taken(suspect, value, known)
+        ]
+        if kept:
+            text = "The restart ended its timers and calls, but kept these context values"
+            advice = (
+                "If the flow waits for one of them to change, reset it in On Start, or run "
+                "`vgd start NAME --clear-context KEY`."
+            )
+            yield id, f"{text}: {_names(kept)}. {advice}"
+
+
+def _may_be_taken(write: Write, value: Any, released: Iterable[Lock]) -> bool:
+    """Return whether a value may come from a write, unless it is a free lock or contains one."""
+    for lock in (each for each in released if each.take.place[: len(write.place)] == write.place):
+        if lock.take.place != write.place or value == lock.free:
+            return False
+    if write.value.constant is COMPUTED:
+        return bool(value) or (write.value.step < 0 and not write.after)
+    return bool(value == write.value.constant and (value or not write.after))
+
+
+def _names(paths: Iterable[Sequence[Any]]) -> str:
+    names = sorted({".".join(map(str, path[1:])) for path in paths})
+    more = f" and {len(names) - _MAX_NAMES:,} more" if len(names) > _MAX_NAMES else ""
+    return ", ".join(map(repr, names[:_MAX_NAMES])) + more
+
+
+def _entries(value: Any) -> Iterable[Sequence[Any]]:
+    if isinstance(value, ObjectValue) and value.kind in ("map", "set"):
+        return value.held if value.kind == "map" else [(item, True) for item in value.held]
+    if isinstance(value, list):
+        return enumerate(value)
+    return value.items() if isinstance(value, dict) else ()
+
+
+def _matches(value: Any, place: Place) -> Iterator[tuple[tuple[Any, ...], Any]]:
+    """Yield the path and value of each part of a value that matches a place."""
+    if not place:
+        yield (), value
+        return
+    for key, part in _entries(value):
+        if fnmatchcase(str(key), place[0]):
+            yield from (((key, *path), each) for path, each in _matches(part, place[1:]))
+
+
+def _release(store: NamedStore, lock: Lock, writes: Iterable[Write]) -> Iterator[Sequence[Any]]:
+    """Leave out a lock's keys, or reset it inside their values. Yield the paths that changed."""
+    place = lock.take.place
+    others = {w.place[1] for w in writes if w.place[0] == place[0] and "*" not in w.place[1]}
+    for (scope, key), value in list(_matches(store.values, place[:2])):
+        if "*" in place[1] and escape(str(key)) in others:
+            continue
+        paths = [path for path, part in _matches(value, place[2:]) if lock.is_taken(part)]
+        if paths and place[2:]:
+            for _, owner in _matches(value, place[2:-1]):
+                _reset_entries(owner, lock)
+        if paths:
+            store.put(scope, key, value if place[2:] else UNDEFINED)
+            yield from ((scope, key, *path) for path in paths)
+
+
+def _reset_entries(owner: Any, lock: Lock) -> None:
+    def is_stale(key: Any, value: Any) -> bool:
+        return fnmatchcase(str(key), lock.take.place[-1]) and lock.is_taken(value)
+
+    if isinstance(owner, ObjectValue) and owner.kind in ("map", "set"):
+        pairs = zip(owner.held, _entries(owner), strict=True)
+        owner.held = [item for item, entry in pairs if not is_stale(*entry)]
+        return
+    for key in [key for key, value in _entries(owner) if is_stale(key, value)]:
+        if lock.free is UNDEFINED and isinstance(owner, dict):
+            del owner[key]
+        else:
+            owner[key] = lock.free
+
+
+class _Flow:
+    """The context writes of all nodes, and the wires between them.
+
+    Attributes:
+        failures: A warning for each node whose code could not be examined.
+    """
+
+    def __init__(
+        self, contexts: Contexts, nodes: Mapping[str, NodePlan], holding: Collection[str]
+    ) -> None:
+        self._contexts, self._nodes = contexts, nodes
+        self.failures: dict[str, str] = {}
+        self._codes = {id: self._examine(node, "func") for id, node in nodes.items()}
+        self._starts = {id: self._examine(node, "initialize") for id, node in nodes.items()}
+        self.writes = [write for code in self._codes.values() for write in code.writes]
+        self._receivers: dict[str, list[str]] = {}
+        self._senders: dict[str, list[str]] = {id: [] for id in nodes}
+        for id, node in nodes.items():
+            links = node.entry.get("links") if node.builtin_type == "link out" else None
+            ports = [links] if isinstance(links, list) else node.wires
+            self._receivers[id] = [to for port in ports for to in map(str, port) if to in nodes]
+            for receiver in self._receivers[id]:
+                self._senders[receiver].append(id)
+        self._awaiting = {
+            sender
+            for id in nodes.keys() & holding
+            for sender in reachable([id], self._senders.__getitem__)[1:]
+        }
+        self._resumed = {
+            place
+            for code in self._starts.values()
+            for place in code.reads.difference(w.place for w in code.writes if not w.after)
+        }
+
+    def _examine(self, node: NodePlan, field: str) -> ContextWrites:
+        own = self._contexts.node_scope(node.id, node.container)
+        scopes = {"context": own, "flow": node.container, "global": GLOBAL}
+        if _is_script(node) and (source := node.entry.get(field)):
+            try:
+                if node.entry.get("language") == "typescript":
+                    source = _call_library("typescript", source)
+                return ContextWrites(scopes, _call_library("syntax", source))
+            except (VgdError, RecursionError) as error:
+                self.failures[node.id] = (
+                    f"Its code could not be checked for locks that outlived the restart: {error}. "
+                    "If it keeps any in a context, reset them in On Start."
+                )
+        return _core_writes(node, scopes) if field == "func" else ContextWrites(scopes)
+
+    def has_waits(self, id: str) -> bool:
+        return bool(self._codes[id].waits or self._starts[id].waits)
+
+    def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
+        """Return the locks that depend on a node's waits, and all writes that may take one."""
+        code, start = self._codes[id], self._starts[id]
+        upstream = reachable(self._senders[id], self._senders.__getitem__)
+        downstream = reachable(self._receivers[id], self._receivers.__getitem__)
+        tested = {place for each in upstream for place in self._codes[each].reads}
+        earlier = [write for each in upstream for write in self._codes[each].writes]
+        later = [write for each in downstream for write in self._codes[each].writes]
+        locks, suspects = list[Lock](), list[Write]()
+        for wait in start.waits:
+            locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
+            suspects += _related(start.writes, _tests(wait))
+        for wait in code.waits:
+            locks += _local_locks(code, wait)
+            locks += self._shared_locks(id, wait, upstream)
+            before = [write for write in (*earlier, *code.writes) if wait not in write.after]
+            own = [write for write in code.writes if wait in write.after]
+            guards = _tests(wait) | tested if wait.is_endless else _tests(wait)
+            suspects += _related(before, guards.union(write.place for write in own + later))
+            suspects += _related(own + [w for w in later if w.value.constant], _tests(wait))
+        reset = {write.place for write in start.writes if not write.branches and not write.after}
+        return locks, [write for write in suspects if write.place not in reset]
+
+    def _shared_locks(self, id: str, wait: Wait, upstream: Sequence[str]) -> Iterator[Lock]:
+        """Yield the locks that one node takes, and another one holds or releases."""
+        code = self._codes[id]
+        releases = [w for w in code.writes if wait in w.after and w.branches == wait.branches]
+        for each in reachable(self._receivers[id], self._certain_receivers):
+            is_loop = each in upstream  # a queue's worker releases its lock after the last item
+            releases += (w for w in self._codes[each].writes if is_loop or not w.branches)
+        for taker in dict.fromkeys((id, *upstream)):
+            for take in self._tested_writes(taker):
+                if not (wait.is_endless or taker in self._awaiting):
+                    yield from _released(take, releases)
+                elif wait.is_endless and taker != id and take.value.constant is True:
+                    yield from () if _tests(wait) else [Lock(take, True)]
+
+    def _tested_writes(self, id: str) -> list[Write]:
+        """Return a node's writes that follow a test of their value, in it or directly before it."""
+        tested = {place for each in (id, *self._senders[id]) for place in self._codes[each].reads}
+        return [
+            write
+            for write in self._codes[id].writes
+            if not write.after and write.place in (_tests(write) if write.branches else tested)
+        ]
+
+    def _certain_receivers(self, id: str) -> list[str]:
+        """Return a node's receivers, unless it chooses between them."""
+        node = self._nodes[id]
+        is_choice = node.builtin_type == "switch" or (_is_script(node) and len(node.wires) > 1)
+        return [] if is_choice else self._receivers[id]
+
+    def is_only_a_lock(self, lock: Lock, takes: Collection[Write]) -> bool:
+        """Return whether no other code sets a lock to its value, or resumes from it at startup."""
+        place = lock.take.place
+        return place not in self._resumed and not any(
+            write.place == place
+            and not (write.after or write.value.step < 0 or write in takes)
+            and (write.value.constant is COMPUTED or lock.is_taken(write.value.constant))
+            for write in self.writes
+        )
+
+
+def _tests(wait: Wait | Write) -> set[Place]:
+    return {place for branch in wait.branches for place in branch.reads}
+
+
+def _related(writes: Iterable[Write], places: Collection[Place]) -> list[Write]:
+    """Return the writes to one of some places, to a part of one, or to a value that has one."""
+    return [w for w in writes if any(w.place[: len(p)] == p[: len(w.place)] for p in places)]
+
+
+def _local_locks(code: ContextWrites, wait: Wait) -> Iterator[Lock]:
+    """Yield the locks that a piece of code takes on its way to a wait."""
+    for take in code.writes:
+        if wait in take.after or take.branches != wait.branches[: len(take.branches)]:
+            continue
+        writes = [write for write in code.writes if write.place == take.place]
+        later = [write for write in writes if wait in write.after]
+        if not wait.is_endless:
+            yield from _released(take, [each for each in later if each.branches == take.branches])
+            continue
+        taken, is_together = take.value.constant, take.branches == wait.branches
+        is_tested = take.place in _tests(take) and take.place not in take.value.reads
+        if (is_tested and (is_together or taken is not COMPUTED)) or (
+            is_together and taken is True
+        ):
+            others = [w.value.constant for w in writes if w.value.constant not in (taken, COMPUTED)]
+            if any(write.value.step for write in later):
+                yield Lock(take, COMPUTED, 0)  # a countdown
+            else:
+                yield Lock(take, taken, *others[:1])
+
+
+def _released(take: Write, later: Iterable[Write]) -> Iterator[Lock]:
+    """Yield the lock of a write, if the last of the writes that always follow undoes it."""
+    values = [write.value for write in later if write.place == take.place and write is not take]
+    if not values:
+        return
+    taken, free = take.value.constant, values[-1].constant
+    if (take.value.step, values[-1].step) == (1, -1):
+        yield Lock(take, COMPUTED, 0)  # a semaphore
+    elif free is not COMPUTED and taken != free:
+        is_marker = take.place in _tests(take) and take.place not in take.value.reads
+        if taken is not COMPUTED or is_marker:
+            yield Lock(take, taken, free)
+
+
+def _is_script(node: NodePlan) -> bool:
+    return node.builtin_type == "function" and node.entry.get("language") != "python"
+
+
+def _may_wait(node: NodePlan) -> bool:
+    """Return whether a node is worth parsing the flow's code for."""
+    source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
+    return node.builtin_type in _CALLERS or bool(_WAITS.search(source))
+
+
+def _call_library(name: str, source: str) -> Any:
+    call = process_engine(JavaScriptFactory).library(name)
+    succeeded, result = json.loads(call(json.dumps([source]).encode()))
+    if not succeeded:
+        raise ExpressionError(result)
+    return result
+
+
+def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
+    """Return the waits of a caller, the test of a switch node, or the writes of a change node."""
+    result, entry = ContextWrites(scopes), node.entry
+
+    def place(scope: str, path: Any) -> Place:
+        return escape(scopes[scope]), *escape(str(path).rpartition(")::")[2]).split(".")
+
+    if node.builtin_type in _CALLERS:
+        result.waits.append(Wait())
+    elif node.builtin_type == "switch" and entry.get("propertyType") in scopes:
+        result.reads.add(place(entry["propertyType"], entry.get("property")))
+    elif node.builtin_type == "change":
+        for rule in entry.get("rules") or ():
+            if rule.get("pt") in scopes:
+                result.writes.append(Write(place(rule["pt"], rule.get("p")), _value_of(rule)))
+    return result
+
+
+def _value_of(rule: Mapping[str, Any]) -> Value:
+    match rule.get("t"), rule.get("tot"), str(rule.get("to")):
+        case "delete", _, _:
+            return constant(UNDEFINED)
+        case "set", "bool", text:
+            return constant(text.lower() == "true")
+        case "set", "num", text if text.isdecimal():
+            return constant(int(text))
+        case "set", "str", text:
+            return constant(text)
+    return Value()
