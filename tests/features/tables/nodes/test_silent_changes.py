@@ -271,7 +271,39 @@ def test_dialing_prefixes_keep_their_plus_sign():
 def test_short_phone_numbers_that_become_equal_get_a_warning():
     [warning] = read("n\n+4930123\n4930123\n").warnings
     assert "+4930123" in warning
-    assert not read("n\n+5\n5\n").warnings
+
+
+@pytest.mark.parametrize("repeats", [1, 30_000])
+@pytest.mark.parametrize(
+    ("cells", "expected"),
+    [
+        ("+49|49", "same number"),
+        ("49| +49|-2", "same number"),
+        ("1.5|49|+49", "same number"),
+        ("33|+49|+1", "plus sign"),
+        ("+3|-2|+0|0", ""),
+        ("+3|+1.5|1.5", ""),
+    ],
+)
+def test_a_plus_sign_is_reported_under_any_name(cells, expected, repeats):
+    rows = "".join(f"a,{cell}\n" * repeats for cell in cells.split("|"))
+    reading = read(f"k,v\n{rows}")
+    assert reading.frame["v"].dtype.kind in "if"
+    assert ['"v"' in x and expected in x for x in reading.warnings] == [True] * bool(expected)
+
+
+@pytest.mark.parametrize(
+    ("cells", "warns"),
+    [
+        ("0.1, 0.10000000000000001", True),
+        ("1, 1.0000000000000001", True),
+        ("9.000000000000001, 9.000000000000002", True),
+        ("0.10000000000000001, 0.10000000000000001, 0.5, null", False),
+    ],
+)
+def test_json_numbers_that_become_one_float_get_a_warning(cells, warns):
+    reading = read_table(f'{{"v": [{cells}]}}'.encode(), Options(format="json"))
+    assert ['"v"' in text for text in reading.warnings] == [True] * warns
 
 
 @pytest.mark.parametrize(

@@ -306,3 +306,40 @@ def test_versions_that_lose_a_zero_warn_unlike_prices(tmp_path, at, name, usual,
     assert is_scanned(tmp_path)
     warnings = read_table(str(tmp_path), Options()).warnings
     assert [f'"{name}" may hold versions' in text for text in warnings] == [True] * warns
+
+
+@pytest.mark.parametrize("rows", [1, 20_000])
+@pytest.mark.parametrize("is_split", [False, True])
+@pytest.mark.parametrize(
+    "pair",
+    [
+        ("0.1", "0.10000000000000001"),
+        ("9.000000000000001", "9.000000000000002"),
+        ("-99999.000000000002", "-99999.000000000001"),
+        ("1234567890.0999999", "1234567890.1"),
+        ("9.0000000000000011e-05", "9.0000000000000012e-05"),
+    ],
+)
+def test_decimals_that_become_one_float_get_a_warning(tmp_path, pair, is_split, rows):
+    filler = "a,2.5\n" * rows
+    halves = [f"{filler}{filler}a,{cell}\n{filler}" for cell in pair]
+    for at, body in enumerate(halves if is_split else ["".join(halves)]):
+        (tmp_path / f"{at}.csv").write_text(f"k,v\n{body}")
+    [warning] = read_table(str(tmp_path), Options()).warnings
+    assert all(f'"{text}"' in warning for text in ("v", *pair))
+    assert is_scanned(tmp_path)
+
+
+@pytest.mark.parametrize("format", ["", ".15g", ".16g", ".17g", ".12f"])
+def test_printed_floats_are_read_without_a_warning(tmp_path, format):
+    rows = "".join(f"a,{n % 5000 / 70:{format}}\n" for n in range(20_000))
+    (tmp_path / "t.csv").write_text(f"k,v\n{rows}a,\na,NaN\n")
+    reading = read_table(str(tmp_path), Options())
+    assert (reading.frame["v"].dtype, reading.warnings) == (float, [])
+    assert is_scanned(tmp_path)
+
+
+def test_nan_in_csv_is_an_empty_cell_as_in_memory(tmp_path):
+    path = with_cell(tmp_path, "price", "NaN") / "t.csv"
+    table = plan_source(str(path), [path], "csv", Options(), Work(TableSettings()))
+    assert table.scan.frame.collect()["price"][HIDDEN_ROW] is None

@@ -47,7 +47,11 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
-from vgd_kernel.features.tables.plan.delimited_warnings import CellChecks, float_pattern
+from vgd_kernel.features.tables.plan.delimited_warnings import (
+    CellChecks,
+    float_pattern,
+    merges_floats,
+)
 from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 from vgd_kernel.features.tables.plan.lowering.query import visible
@@ -148,7 +152,12 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
         frames.append(frame)
         parts.append((excerpt, reading))
         rows += own_rows
-    warn_of_merged_numbers(parts, lambda x: (own.spellings(x) for own in checks.values()), options)
+    warn_of_merged_numbers(
+        parts,
+        lambda x: (own.spellings(x) for own in checks.values()),
+        partial(merges_floats, list(checks.values())),
+        options,
+    )
     with files[0].path.open("rb") as first:
         lines = first.read(SAMPLE_BYTES).count(b"\n") - _header_lines(parts[0][1])
     first_rows = min(SAMPLE_ROWS, max(0, lines))
@@ -265,6 +274,7 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
         layout.schema[name] = pl.Decimal(precision, scale)
     elif dtype.kind == "f" and not is_code_name(name):
         cell = float_pattern(layout.decimal)
+        layout.conversions.append(column.fill_nan(None))  # the reader takes it as an empty cell
     elif dtype.kind in "ib":
         cell = _INTEGER if dtype.kind == "i" else _BOOLEAN
     blanks = set(rule.blanks).difference(NOT_A_NUMBER if dtype.kind == "f" else ())

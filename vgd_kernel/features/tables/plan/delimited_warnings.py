@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterator
 from functools import partial
+from typing import Any
 
 import polars as pl
 import pyarrow as pa
@@ -25,6 +26,8 @@ from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     count,
+    float_endings,
+    has_merged_floats,
     matches,
     rounded_cell,
     spelling_styles,
@@ -38,12 +41,12 @@ _MAX_WORD_BYTES = 1000
 
 
 def float_pattern(
-    decimal: str, style: int | str = "", *, has_zeros: bool = True, is_usual: bool = False
+    decimal: str, style: int | str = "", *, has_zeros: bool = True, short_from: int = 13
 ) -> str:
     """Return the pattern of floats, or of those in one of the `spelling_styles`.
 
     They have at most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit.
-    The usual ones have at most 15 from 1e5 on, so `rounded_cell` need not look at them.
+    From ``10 ** short_from`` on they have at most 15 too, and with 0 all do.
     """
 
     def fraction(most: int, zeros: str = "") -> str:
@@ -53,12 +56,12 @@ def float_pattern(
         digits = f"{zeros}[0-9]{{0,{most - 1}}}[{'1' if style else '0'}-9]"
         return f"[.](?:{'0|' * has_zeros}{digits})" if style == "pointed" else f"(?:[.]{digits})?"
 
-    places = [(14 if is_usual and more >= 5 else 16) - more for more in range(13)]
+    places = [(14 if more >= short_from else 16) - more for more in range(13)]
     forms = [
-        f"0{fraction(17, '0*')}",
+        f"0{fraction(17 if short_from else 15, '0*')}",
         *(f"[1-9][0-9]{{{more}}}{fraction(most)}" for more, most in enumerate(places)),
         *(() if style else ["[1-9][0-9]{13,14}(?:[.]0)?"]),
-        "[1-9](?:[.][0-9]{1,16})?[eE](?:-[0-9]{1,2}|[+]?0?[0-9]|[+]?1[0-2])",
+        f"[1-9](?:[.][0-9]{{1,{places[0]}}})?[eE](?:-[0-9]{{1,2}}|[+]?0?[0-9]|[+]?1[0-2])",
         "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
         "inf|Infinity",
     ]
@@ -71,6 +74,7 @@ class CellChecks:
     Attributes:
         usual: By column, the pattern of the cells that need no check.
         has_exact_digits: Such a pattern tells a trailing zero from other digits.
+        inexact: The columns with a cell that is not the shortest spelling of its float.
         zeros: The `zero_notes`, complete after `warnings`.
     """
 
@@ -90,15 +94,18 @@ class CellChecks:
         self._counts = {name: Counter[str]() for name in texts if name in guessed}
         self._words = {name: set[str]() for name in texts if name in guessed + self._labels}
         self._styles: dict[str, int | str] = {}
+        self._long, self.inexact = set[str](), set[str]()
         self._subtotals, self._mixed = dict[str, str](), set[str]()
 
     def learn(self, block: pl.DataFrame) -> None:
         """Check the floats of a block of strings that has unusual cells, and update `usual`."""
         for name in self._floats:
             long = block[name].filter(block[name].str.len_bytes() > 16)
-            texts = _cells(long.str.replace(",", ".", literal=True))
+            texts = _cells(self._pointed(long))
             if rounded_cell(texts, texts.cast(pa.float64())):
                 raise NotScannedError(f"{quoted(name)} has more digits than a float can hold")
+            if len(long):
+                self._long.add(name)
         for name in (name for name in self._floats if name not in self._mixed):
             if name not in self._styles:
                 styles = spelling_styles(_cells(block[name]), self._decimal) or set()
@@ -108,11 +115,11 @@ class CellChecks:
             if name not in self.zeros and block[name].str.contains(r"[.,][0-9]*0$").any():
                 self.zeros[name] = zero_note(style)
             self.has_exact_digits |= isinstance(style, str) or name not in self.zeros
-            usual = partial(float_pattern, self._decimal, is_usual=True)
+            usual = partial(float_pattern, self._decimal, short_from=5 * (name in self._long))
             self.usual[name] = usual(style, has_zeros=name in self.zeros)
             if block[name].str.contains(f"^(?:{_other_style(style, self._decimal)})$").any():
                 self._mixed.add(name)
-                self.usual[name] = usual()
+                self.usual[name] = usual(short_from=5)
         for name, words in list(self._words.items()):
             shapes = block[name].drop_nulls().unique().str.replace_all("[0-9]", "0").unique()
             words.update(shapes.head(_MAX_WORD_BYTES + 1))
@@ -123,13 +130,16 @@ class CellChecks:
                 del self._words[name]
 
     def add(self, block: pl.LazyFrame, lines: range, total: float) -> None:
-        """Check the text columns of a block that are not usual.
+        """Check a block's long floats, and its text columns that are not usual.
 
         Args:
             block: Its cells as strings.
             lines: The numbers of its rows in the file.
             total: An estimate of the number of all rows.
         """
+        if long := self._long - self.inexact:
+            floats = block.select(pl.selectors.by_name(*long)).collect()
+            self.inexact.update(x.name for x in floats if _is_inexact(self._pointed(x)))
         for name in self._counts.keys() & self.usual.keys():
             self._counts[name]["rows"] += len(lines)  # more words cannot make it another type
         labels = [name for name in self._labels if name not in (*self.usual, *self._subtotals)]
@@ -163,6 +173,15 @@ class CellChecks:
         distinct = pl.concat(each[name].unique(maintain_order=True) for each in cells)
         return _cells(distinct.unique(maintain_order=True))
 
+    def endings(self, name: str) -> Iterator[tuple[Any, Any]]:
+        """Read the `float_endings` of a column."""
+        for block in self._blocks():
+            texts = _cells(self._pointed(block.select(pl.selectors.by_name(name)).collect()[name]))
+            yield float_endings(texts, texts.cast(pa.float64()))
+
+    def _pointed(self, cells: pl.Series) -> pl.Series:
+        return cells.str.replace(",", ".", literal=True) if self._decimal == "," else cells
+
     def merges(self, name: str) -> bool:
         """Return whether trimming makes distinct cells equal; this may hash all blocks."""
         cells, pairs = pl.selectors.by_name(name).as_expr().drop_nulls(), []
@@ -181,6 +200,23 @@ class CellChecks:
         type_columns(Cells(columns, (), decimal), Options(decimal=decimal), own)
         self.zeros = {x: note for x, note in self.zeros.items() if x not in self._mixed} | own.zeros
         return own.warnings + [self._subtotals[x] for x in self._labels if x in self._subtotals][:1]
+
+
+def merges_floats(files: list[CellChecks], name: str) -> bool:
+    """Return `has_merged_floats`; shortest spellings cannot merge, so they are not read again."""
+    is_inexact = any(name in file.inexact for file in files)
+    return is_inexact and has_merged_floats([x for file in files for x in file.endings(name)])
+
+
+def _is_inexact(cells: pl.Series) -> bool:
+    cells = cells.filter(cells.str.len_bytes() > 16)
+    shortest = cells.cast(pl.Float64).cast(pl.String)
+    differs = cells != shortest
+    own, other = (
+        each.filter(differs).str.replace_all("[-.]|[eE].*", "").str.strip_chars("0")
+        for each in (cells, shortest)
+    )
+    return not own.equals(other)
 
 
 def _has_equal_keys(pairs: list[pl.DataFrame]) -> bool:

@@ -22,10 +22,11 @@ from vgd_kernel.features.tables.nodes._formats.dates import (
 )
 from vgd_kernel.features.tables.nodes._formats.kinds import FALSE, TRUE, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
+    SIGNED,
     NotNumbersError,
     as_decimals,
     count,
-    has_prefix,
+    float_endings,
     matches,
     plain_integers,
     read_numbers,
@@ -76,7 +77,6 @@ _SAME_UNGUARDED = (
     "had cells such as '-a and -a, which became equal, because an apostrophe before =, +, - or @ "
     "only escapes a formula. To keep one, double it in the file"
 )
-_SIGNED_CODE = r"^\s*\+\d+\s*$"
 _LOST_PLUS = (
     "has text such as {}, which lost its plus sign as a number. Set the column type to text or "
     "number"
@@ -168,16 +168,15 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 reading.styles[column.name] = (
                     not own.rule.steps and spelling_styles(texts, mark)
                 ) or set()
+                reading.endings[column.name] = [float_endings(texts, own.values)]
             if not reading.styles.get(column.name):
                 typed[column.name] = _check_collisions(
                     column, typed[column.name], is_declared=is_declared
                 )
+            if (own := typed[column.name]).rule.kind == "number" and not own.rule.caveat:
+                own.rule.caveat = _plus_caveat(column.texts, own.values, is_declared=is_declared)
             if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
-                own = typed[column.name]
-                if kind == "number" and not own.rule.caveat:
-                    signed = column.texts.filter(matches(column.texts, _SIGNED_CODE))
-                    own.rule.caveat = _LOST_PLUS.format(quoted(signed[0])) if len(signed) else ""
                 if column.values is None:
                     reading.spellings[column.name] = pc.unique(column.texts)
         if is_guessed and getattr(typed[column.name].values, "type", None) == pa.float64():
@@ -216,6 +215,14 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if len(values := values - {""}) == 1:
             reading.guesses.setdefault(key, values.pop())
     return typed
+
+
+def _plus_caveat(texts: Any, values: Any, *, is_declared: bool) -> str:
+    """Return a caveat if declared text lost a plus, or positive integers, which may be codes."""
+    if not holds(texts, b"+") or not len(signed := texts.filter(matches(texts, SIGNED))):
+        return ""
+    may_be_codes = is_declared or (values.type == pa.int64() and pc.min(values).as_py() > 0)
+    return _LOST_PLUS.format(quoted(pc.min(signed))) if may_be_codes else ""
 
 
 def zero_note(style: int | str) -> str:
@@ -336,15 +343,15 @@ def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) 
     is_strict = is_declared and column.values is None
     if typed.rule.kind in ("text", "native"):
         return typed
-    has_phones = typed.values.type == pa.int64() and has_prefix(column.texts, r"^\+\d{6,}$")
-    if not (is_strict or has_phones or typed.values.type == pa.float64()):
+    has_plus = typed.values.type == pa.int64() and holds(column.texts, b"+")
+    if not (is_strict or has_plus or typed.values.type == pa.float64()):
         return typed
     texts = pc.utf8_trim_whitespace(_all_texts(column))
     cells = pa.table({"value": typed.values, "text": texts}).drop_null()
     cells = cells.group_by(["value", "text"], use_threads=False).aggregate([])
-    # in a CSV file, 1,000 and 1000 are the same number in two notations
-    notation = r"[^\d+]" if has_phones else r"\D"
-    keys = cells["text"] if is_strict else pc.replace_substring_regex(cells["text"], notation, "")
+    # in a CSV file, 1,000 and 1000 are the same number in two notations, but +49 may be a code
+    digits = partial(pc.replace_substring_regex, pattern=r"^(\+[1-9]\d*)$|\D", replacement=r"\1")
+    keys = cells["text"] if is_strict else digits(cells["text"])
     ends = [(name, end) for name in ("key", "text") for end in ("min", "max")]
     groups = cells.append_column("key", keys).group_by("value").aggregate(ends)
     merged = groups.filter(pc.not_equal(groups["key_min"], groups["key_max"])).sort_by("value")

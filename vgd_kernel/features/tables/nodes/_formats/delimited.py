@@ -37,6 +37,7 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
 )
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     count,
+    float_endings,
     plain_fractions,
     plain_integers,
     spelling_styles,
@@ -363,6 +364,7 @@ def _columns(
     naming = csv.ReadOptions(column_names=[*types], use_threads=len(spans) == 1)
 
     styles: dict[str, list[Any]] = {name: [] for name in types if types[name] == pa.float64()}
+    endings: dict[str, list[Any]] = {name: [] for name in styles}
 
     def read(span: tuple[int, int]) -> list[Any]:
         table = csv.read_csv(
@@ -371,9 +373,10 @@ def _columns(
         columns = [readers[types[n]](table[n]) if types[n] in readers else table[n] for n in types]
         if any(column is None for column in columns):
             raise pa.ArrowInvalid("conversion error to a plain number")
-        for name, seen in styles.items():
-            if (own := spelling_styles(table[name], decimal)) is not None:
-                seen.append(own)
+        for name, values in zip(types, columns, strict=True):
+            if name in styles and (own := spelling_styles(table[name], decimal)) is not None:
+                styles[name].append(own)
+                endings[name].append(float_endings(table[name], values))
         return columns
 
     with ThreadPoolExecutor(min(pa.cpu_count(), _MAX_THREADS)) as threads:
@@ -383,6 +386,7 @@ def _columns(
         raise pa.ArrowInvalid(
             "conversion error to numbers, of which two may be spelled differently"
         )
+    reading.endings = {name: own for name, own in endings.items() if not options.types.get(name)}
     return [
         pa.chunked_array([chunk for piece in pieces for chunk in piece[at].chunks], kind)
         for at, kind in enumerate(types.values())

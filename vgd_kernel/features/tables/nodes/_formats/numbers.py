@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -28,6 +29,7 @@ _SHAPE = re.compile(
 _CODE = r"^-?0\d+$|^\+\d{8,}$"
 """Digits that are not a quantity: a postal code or a phone number."""
 
+SIGNED = r"^\s*\+\d+\s*$"
 _PHONE = rf"^\+(?:\d[{SPACES}]?){{8,}}$"
 _SET_TYPE = "Set the column type to text or number"
 _LARGE = 1e13
@@ -84,11 +86,13 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
 def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
     """Return the formatting styles that all these decimal strings share; None if there are none.
 
-    Within one style, different strings are different numbers. A style is a fixed number of places,
+    Within one style, different strings are different decimals. A style is a fixed number of places,
     "short" (no trailing zero), or "pointed" (none except in ``.0``, which integers must have).
     """
     if not len(texts := texts.drop_null()):
         return None
+    if has_prefix(texts, SIGNED):
+        return set()
     marks = pc.find_substring(texts, decimal).to_numpy()
     places = np.where(marks < 0, 0, pc.binary_length(texts).to_numpy() - marks)
     padded = places[np.array(pc.ends_with(texts, "0")) & (places > 0)]
@@ -98,6 +102,31 @@ def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
     if not (padded > 2).any() and not count(matches(texts.filter(places == 0), "^[^eEnN]*$")):
         styles.add("pointed")
     return styles
+
+
+def float_endings(texts: Any, values: Any) -> tuple[Any, Any]:
+    """Return floats, and the last 8 bytes of each cell that may have over 15 digits (else 0)."""
+    endings = np.zeros(len(texts), np.uint64)
+    if (pc.max(pc.binary_length(texts)).as_py() or 0) > 16:
+        cells = pc.ascii_rtrim(texts.cast(pa.large_string(), safe=False), "0").combine_chunks()
+        _, offsets, data = cells.buffers()
+        ends = np.frombuffer(offsets, np.int64, len(cells) + 1)
+        is_long = np.diff(ends) > 16
+        words = np.ndarray(max(len(data) - 7, 0), np.uint64, data, strides=(1,))
+        endings[is_long] = words[ends[1:][is_long] - 8]
+    return values, endings
+
+
+def has_merged_floats(chunks: Sequence[tuple[Any, Any]]) -> bool:
+    """Return whether equal floats have different `float_endings`; faster than hashing strings."""
+    if not any(endings.any() for _, endings in chunks):
+        return False
+    bits = np.concatenate([values.to_numpy() for values, _ in chunks]).view(np.uint64)
+    if (steps := np.count_nonzero(np.diff(np.sort(bits)))) == len(bits) - 1:
+        return False
+    bits *= np.uint64(0x9E3779B97F4A7C15)  # spreads them, so that the sums stay distinct
+    bits += np.concatenate([endings for _, endings in chunks])
+    return bool(np.count_nonzero(np.diff(np.sort(bits))) > steps)
 
 
 def has_prefix(texts: Any, pattern: str) -> bool:

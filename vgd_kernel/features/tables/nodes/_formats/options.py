@@ -150,6 +150,7 @@ class Reading:
         empty_texts: The columns without values that the source declares as text.
         spellings: By column, the distinct strings of declared text that was converted.
         styles: By column of a CSV file, the `spelling_styles` of guessed floats.
+        endings: Their `float_endings`, until all files have been compared.
         zeros: The `zero_notes` of the table.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
@@ -168,6 +169,7 @@ class Reading:
     spellings: dict[str, Any] = field(default_factory=dict)
     empty_texts: set[str] = field(default_factory=set)
     styles: dict[str, set[int | str]] = field(default_factory=dict)
+    endings: dict[str, list[Any]] = field(default_factory=dict)
     zeros: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)

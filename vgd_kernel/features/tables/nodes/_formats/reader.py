@@ -24,6 +24,7 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
 )
 from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
+from vgd_kernel.features.tables.nodes._formats.numbers import has_merged_floats
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -78,7 +79,10 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                     break
                 options.progress(f"reading {source.label}")
                 parts += _sheets(source, options) or [(source, _read(source, options))]
-            return _reconcile(parts, options) if parts[1:] else parts
+            if parts[1:]:
+                return _reconcile(parts, options)
+            _check_floats(parts, options, options)
+            return parts
     except (OSError, ValueError) as error:  # the second: a name with a NUL in it
         if not isinstance(error, OSError) and "null" not in str(error):
             raise
@@ -170,14 +174,20 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         label = quoted(labels.get(name, name))
         remarks = parts[0][1].notes if name in declared else parts[0][1].warnings
         remarks.append(f"Column {label} was read as text: {reason}.")
+    _check_floats(parts, options, guessing)
+    return parts
 
+
+def _check_floats(parts: list[Part], options: Options, guessing: Options) -> None:
     def reread(name: str) -> Iterator[Any]:
         for source in (source for source, part in parts if name in part.styles):
             cells = _read(source, replace(options, types={name: "text"})).frame[name]
             yield pa.array(cells.drop_duplicates(), TEXT)
 
-    warn_of_merged_numbers(parts, reread, guessing)
-    return parts
+    def merges(name: str) -> bool:
+        return has_merged_floats([x for _, part in parts for x in part.endings.pop(name, ())])
+
+    warn_of_merged_numbers(parts, reread, merges, guessing)
 
 
 def _declared_texts(parts: list[Part]) -> set[str]:
@@ -193,18 +203,24 @@ def _declared_texts(parts: list[Part]) -> set[str]:
 
 
 def warn_of_merged_numbers(
-    parts: list[Part], texts: Callable[[str], Iterable[Any]], options: Options
+    parts: list[Part],
+    texts: Callable[[str], Iterable[Any]],
+    merges: Callable[[str], bool],
+    options: Options,
 ) -> None:
-    """Warn if CSV files spell one number differently; `texts` reads a column's strings again."""
+    """Warn if CSV files spell one number differently, or have decimals that became one float.
+
+    For a column, `texts` reads the strings again, and `merges` gives `has_merged_floats`.
+    """
     for name in dict.fromkeys(name for _, part in parts for name in part.styles):
         styles = [part.styles[name] for _, part in parts if name in part.styles]
         warnings = (x for _, part in parts for x in part.warnings if quoted(name) in x)
-        if styles[1:] and not set.intersection(*styles) and SAME_NUMBER not in "".join(warnings):
+        is_suspect = merges(name) or (styles[1:] and not set.intersection(*styles))
+        if is_suspect and SAME_NUMBER not in "".join(warnings):
             chunks = [x for each in texts(name) for x in pa.chunked_array(each).chunks]
             if remark := merge_remark(name, chunks, options, is_declared=False):
-                parts[0][1].warnings.append(
-                    f"With the other files, column {quoted(name)} {remark}."
-                )
+                subject = "With the other files, column" if styles[1:] else "Column"
+                parts[0][1].warnings.append(f"{subject} {quoted(name)} {remark}.")
 
 
 def _places(files: dict[str, str]) -> str:

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import (
     TEXT,
@@ -80,18 +81,26 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
 
     cells = _parse(text, real, options, reading)
     names = {name for name, kind in options.types.items() if kind == "text" or digits_of(kind)}
-    is_rounded = rounded_cell(texts := pa.array(long, TEXT), texts.cast(pa.float64()))
-    if is_rounded or (names and long):
+    is_rounded = rounded_cell(texts := pa.array(long, TEXT), numbers := texts.cast(pa.float64()))
+    differs = pc.not_equal(texts, numbers.cast(TEXT))
+    is_inexact = any(_float_or_digits(x) == x for x in texts.filter(differs).to_pylist())
+    if is_inexact or (names and long):
         exact = _parse(text, _float_or_digits, options, Reading(guesses=dict(reading.guesses)))
         for at, new in enumerate(exact.columns if exact.rows == cells.rows else ()):
             if new.name in names:
                 cells.columns[at] = new
-            elif is_rounded and new != cells.columns[at]:
+            elif new != (old := cells.columns[at]) and (
+                is_rounded or _distinct(new) > _distinct(old)
+            ):
                 reading.warnings.append(
                     f"Column {quoted(new.name)} was rounded to about 16 digits. To keep all of "
                     "them, set the column type to text or decimal."
                 )
     return cells
+
+
+def _distinct(column: Column) -> int:
+    return sum(len(x.drop_null().unique()) for x in (column.texts, column.values) if x is not None)
 
 
 def _float_or_digits(text: str) -> float | str:
