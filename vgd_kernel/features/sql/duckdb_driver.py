@@ -25,6 +25,7 @@ import duckdb
 import numpy as np
 import pyarrow
 
+from vgd_kernel.features.sql.duckdb_files import MAY_READ_FILE, dropped_times
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import NUMERIC, SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
@@ -205,6 +206,8 @@ class DuckDriver:
                 fetched = Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
             if fetched.changed:
                 fetched.warnings.update(self._nested_changes(statement, arguments))
+            if (fetched.changed or kind in ("COPY", "CREATE")) and MAY_READ_FILE.search(text):
+                fetched.warnings.update(dropped_times(cursor, text, values, self._types()))
             return fetched
         return Fetched(columns, rows, declared=declared)
 
@@ -235,11 +238,14 @@ class DuckDriver:
 
     def _find_targets(self, statement: Statement, incoming: Sequence[str] = ()) -> dict[str, str]:
         """Return the type that stores each incoming column, and each placeholder ($0, $1, …)."""
+        text = statement.with_marks(f"${at} " for at in range(len(statement.keys)))
+        return dict(inserted_names(text, "duckdb", self._types(), incoming))
+
+    def _types(self) -> dict[str, dict[str, str]]:
         tables: dict[str, dict[str, str]] = {}
         for table, name, type in self.columns():
             tables.setdefault(table.lower().rpartition(".")[2], {})[name.lower()] = type
-        text = statement.with_marks(f"${at} " for at in range(len(statement.keys)))
-        return dict(inserted_names(text, "duckdb", tables, incoming))
+        return tables
 
     def execute_many(self, statement: Statement, rows: Rows) -> int | None:
         rows = self._for_columns(statement, rows)[1]

@@ -464,6 +464,8 @@ def inserted_names(
             is_merge and rest[:1] not in (["("], ["values"], ["set"])
         ):
             yield from ((name, types.get(name, "")) for name in incoming)
+            renamed = (x for x in _items(_select_first(rest[2:])[1:]) if x[1:-1] == ["as"])
+            yield from ((_source(x), types.get(unquoted(x[-1]), "")) for x in renamed)
             continue
         if words[at] == "update" or rest[0] == "set":
             continue

@@ -9,11 +9,12 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 import pytest
+from patience import PATIENCE_S
 from sql_nodes import Desk, call
 
 from vgd_kernel import Flow
+from vgd_kernel.features.sql.losses import losses
 from vgd_kernel.features.sql.model import Arguments, Database
-from vgd_kernel.features.sql.nodes._losses import losses
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     as_declared,
@@ -501,3 +502,43 @@ def test_sqlite_warns_of_mixed_dates_in_a_text_column(way, cells, warns, tmp_pat
 def test_an_append_warns_of_times_in_a_date_column(tmp_path):
     [warning] = sqlite_warnings(tmp_path / "a.db", "append", "DATE", [NAIVE.date(), NAIVE], 1)
     assert '"v" is stored as DATE' in warning
+
+
+@pytest.mark.parametrize(
+    "sql",
+    [
+        "COPY t FROM '@.csv' (HEADER)",
+        "-- it's daily\nCOPY t (id, seen) FROM '@.parquet' (FORMAT parquet)",
+        "COPY t FROM '@.jsonl'",
+        "ALTER TABLE t RENAME seen TO x; INSERT INTO t BY NAME SELECT seen AS x FROM '@.csv'",
+        "INSERT INTO t FROM '@.parquet'",
+        "INSERT INTO t BY NAME SELECT * FROM read_json('@.jsonl')",
+        "INSERT INTO t (seen, id) SELECT seen, id FROM read_csv(:path, delim = ',')",
+        "INSERT INTO t WITH f AS (FROM '@.csv') SELECT * FROM f",
+    ],
+)
+@pytest.mark.parametrize(
+    ("type", "cell", "effect"),
+    [
+        ("DATE", "2024-03-03 08:15:00", "drops the time of day"),
+        ("TIMESTAMP", "2024-03-03 08:15:00+02:00", "drops the time zone"),
+        ("DATE", "2024-03-03 00:00:00", ""),
+        ("TIMESTAMP", "2024-03-03 08:15:00", ""),
+        ("TIMESTAMPTZ", "2024-03-03 08:15:00Z", ""),
+    ],
+)
+def test_files_that_sql_reads_are_checked(tmp_path, sql, type, cell, effect):
+    table, path = pd.DataFrame({"id": [1, 2], "seen": [None, cell]}), tmp_path / "Visits"
+    table.to_csv(f"{path}.csv", index=False)
+    table.to_json(f"{path}.jsonl", orient="records", lines=True)
+    table.assign(seen=pd.to_datetime(table["seen"])).to_parquet(f"{path}.parquet")
+    flow = Flow()
+    flow.inject(payload={"path": f"{path}.csv"}, once=True).sql(
+        query=sql.replace("@", str(path)),
+        engine="duckdb",
+        setup=f"CREATE TABLE t (id INT, seen {type})",
+    )
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        logs = [line.text for line in run.logs() if line.level != "info"]
+    assert ['"seen"' in x and effect in x for x in logs] == [True] * bool(effect), logs

@@ -7,8 +7,8 @@ from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import Any
 
+from vgd_kernel.features.sql.losses import TEXT, columns_of
 from vgd_kernel.features.sql.model import Arguments, Database, Result
-from vgd_kernel.features.sql.nodes._losses import TEXT, columns_of
 from vgd_kernel.features.sql.statements import compared_names, words_of
 
 _AS_NUMBER = "is compared as a number, so 7 also matches '007'. Send the value as text"
