@@ -260,6 +260,18 @@ async def test_javascript_that_waits_gets_its_messages_again(worker, code):
     assert payloads() == [1, 2]
 
 
+async def test_a_timer_that_cannot_send_does_not_repeat_its_input(worker):
+    code = """flow.set('n', (flow.get('n') ?? 0) + 1);
+      setTimeout(() => node.status({}), 3600000);
+      return {payload: [msg.payload, flow.get('n')]}"""
+    await worker.deploy(chain(("function", {"func": code})))
+    await worker.send("a", "b")
+    await worker.restart(crash=False)
+    await worker.send("c")
+    await until(lambda: len(Sink.got) >= 3)
+    assert payloads() == [["a", 1], ["b", 2], ["c", 3]]
+
+
 @pytest.mark.parametrize("is_acknowledged", [True, False])
 async def test_a_trigger_sends_its_second_message_after_a_crash(
     worker, monkeypatch, is_acknowledged

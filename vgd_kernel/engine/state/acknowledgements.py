@@ -23,7 +23,7 @@ Tracking is off until a source calls `enable`, and stays on after a restart from
 
 import asyncio
 import contextlib
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Awaitable, Callable, Collection, Iterable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
@@ -416,6 +416,7 @@ class Custody:
         self._stopping, self._removed = set(), ()
         if self.is_on:
             self._parked += self._messages(self._queue.extract(_Parking))
+            self._warn_of_repeats(self._unfinished)
             parked, self._unfinished, self._parked = [*self._unfinished, *self._parked], [], []
             self._deliver([*self._orphans(), *parked])
             self._after_handled(partial(self._pass, tuple(self._tickets)))
@@ -452,6 +453,15 @@ class Custody:
                 entries += node.inbox.target, msg
         self._queue.queue_all_first(entries)
 
+    def _warn_of_repeats(self, pairs: Iterable[tuple[str, Message]]) -> None:
+        for id, number in Counter(id for id, _ in pairs).items():
+            if (node := self._nodes.get(id)) is not None and node.plan.builtin_type == "function":
+                text = (
+                    f"Unfinished messages are delivered again after the restart: {number:,}. "
+                    "What the code had already sent or counted for them happens twice."
+                )
+                self._reports.log(node, "warn", text)
+
     def restored_receivers(self) -> set[str]:
         """Return the nodes to which `resume` will deliver pending messages."""
         return {piece["node"] for piece in self._restored}
@@ -470,6 +480,7 @@ class Custody:
                     self.give_up(id, msg, f"the worker crashed {crashes} times while processing it")
                     continue
             pairs.append((id, msg))
+        self._warn_of_repeats(pairs)
         self._deliver(pairs)
         if restored and self.checkpoint is not None:
             self.accept(lambda: None, lambda: None)

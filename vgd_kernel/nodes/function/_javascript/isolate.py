@@ -71,6 +71,9 @@ MAX_BATCH = 1000
 DEFAULT_S = 5.0
 """Default timeout of a link call, the same as in Node-RED."""
 
+_LATE_RESULT = re.compile(r"\bnode\b(?!\.(?:debug|id|log|name|status|trace|warn)\b)|\bthis\b")
+"""Without a match, a timer cannot send or fail a message, so its input is finished without it."""
+
 Answer = Callable[[int, bool, Any], None]
 """Callback for a finished call: its number, whether it succeeded, and the result or error."""
 
@@ -133,6 +136,7 @@ class JavaScriptFunction:
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
         self._outlasts = self._waits or self._asks_for_contexts or "setTimeout" in self._source
+        self._has_late_results = bool(config.libs or _LATE_RESULT.search(self._source))
         self._work: _Work | None = None  # the inputs that the running code works for
         self._awaited: dict[int | str, _Work] = {}  # by token, and by "t" and the id of a timer
         self._ctx.watch_backlog(lambda: self._queue)
@@ -594,7 +598,7 @@ class JavaScriptFunction:
             self._ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
-        if self._work is not None and not repeat:
+        if self._work is not None and self._has_late_results and not repeat:
             self._awaited[f"t{id}"] = self._work.retain()
 
     def _fire(self, id: int, repeat: bool) -> None:
