@@ -14,6 +14,7 @@ from waiting import until
 from vgd_kernel.app import sandbox_warnings
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine.debugging.buffers import ValueCache
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.engine.planning.islands import Guarantees, find_islands
 from vgd_kernel.features.community.installation import Installation
@@ -1135,3 +1136,19 @@ async def test_a_python_node_refuses_to_read_the_getter_of_a_class(make_palette,
         [msg] = await flow.ask("f")
     with pytest.raises(ThrownError, match='"kw" is a getter'):
         compile_template(template, lambda name: UNDEFINED)(msg)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("format", "stored"), [("utf8", [True, "read"]), ("lines", [False, 1])])
+async def test_a_stored_message_gets_the_changes_of_a_python_node(
+    palette, tmp_path, format, stored
+):
+    (tmp_path / "a.txt").write_text("read")
+    compare = "return {payload: [flow.get('sent') === msg, flow.get('sent').payload]}"
+    entries = [
+        FUNCTION | {"func": "flow.set('sent', msg); return msg", "wires": [["read"]]},
+        {"id": "read", "type": "file in", "filename": "a.txt", "format": format, "wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": compare},
+    ]
+    async with palette.run(entries, folder=RunFolder(tmp_path)) as flow:
+        assert [msg["payload"] for msg in await flow.ask("f", 1)] == [stored]

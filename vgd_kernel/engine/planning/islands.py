@@ -32,6 +32,7 @@ from vgd_kernel.model.js.fast_path import (
 HOLDING = frozenset({"batch", "csv", "delay", "join", "rbe", "sort", "split", "trigger"})
 FILE_TYPES = frozenset({"exec", "file", "file in", "watch"})
 _SUPERVISED = frozenset({"http request", "mqtt in", "mqtt out"})
+_IN_PLACE = frozenset({"delay", "exec", "file", "file in", "http request", "rbe", "switch"})
 _WEBSOCKETS = frozenset({"websocket-client", "websocket-listener"})
 _SELF_CONTAINED = HOLDING | FILE_TYPES | {
     "change", "html", "http request", "json", "junction", "range", "switch", "template", "xml",
@@ -183,10 +184,12 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
 
 
 def _changing_copies(plan: Plan, nodes: Collection[NodePlan]) -> Iterator[NodePlan]:
-    """Yield the mqtt out nodes behind a function that may keep the very message that it returns."""
-    senders = _senders(plan)
+    """Yield the last nodes that change a message, if a function keeps and returns that message."""
+    senders, python = _senders(plan), {node.id for node in nodes}
     for node in nodes:
-        before = _reach(senders, {node.id}) if node.builtin_type == "mqtt out" else set()
+        is_last = python.issuperset(node.wires[0][:1] if node.wires else ())
+        changes = node.builtin_type in ("exec", "file in", "http request", "mqtt out")
+        before = _reach(senders, {node.id}) if changes and is_last else set()
         codes = [str(plan.nodes[id].entry.get("func")) for id in before]
         if any(_KEEPS_MESSAGE.search(code) and _RETURNS_MESSAGE.search(code) for code in codes):
             yield node
@@ -316,6 +319,15 @@ def _is_queue(delay: Entry) -> bool:
 def sends_clones(entry: Entry) -> bool:
     """Return whether a node that may stay in Python sends clones of its inputs in Node-RED."""
     return entry["type"] in ("join", "split", "trigger") or _is_queue(entry)
+
+
+def changes_in_place(entry: Entry) -> bool:
+    """Return whether a node that may stay in Python sends its input itself in Node-RED."""
+    is_stream = entry.get("format") in ("lines", "stream") or entry.get("useSpawn") in (
+        True,
+        "true",
+    )
+    return entry["type"] in _IN_PLACE and not is_stream
 
 
 def _warning(node: NodePlan, text: str, advice: str) -> Problem:

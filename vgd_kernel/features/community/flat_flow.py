@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.engine.planning.islands import sends_clones
+from vgd_kernel.engine.planning.islands import changes_in_place, sends_clones
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX
 from vgd_kernel.model.flow import Entry, strings_in
@@ -104,7 +104,7 @@ def _hosted(entry: Entry, mark: Mapping[str, Any]) -> Entry:
 
 def _stand_in(entry: Entry, hosted: Mapping[str, Entry]) -> Entry:
     mark = {"type": entry["type"], "isRemote": True, "canWait": entry["type"] == "debug"}
-    mark["clones"] = sends_clones(entry)
+    mark |= {"clones": sends_clones(entry), "isInPlace": changes_in_place(entry)}
     if entry["type"] == STATUS_TYPE and entry["z"] in hosted:
         mark["isRemote"] = False
     own = {"id": entry["id"], "type": _STAND_IN, "name": entry.get("name", ""), "_vgd": mark}

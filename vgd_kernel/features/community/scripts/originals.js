@@ -16,8 +16,9 @@ const dataOf = msg => ({ ...msg, req: undefined, res: undefined });
 const objectsOf = msg =>
   Object.entries(dataOf(msg)).filter(([, value]) => typeof value === 'object' && value);
 
-/** The IDs are those of the nodes that would get these objects in Node-RED, or clones of them. */
-function remember(msg, receivers, ofClones) {
+/** The routes name the nodes that in Node-RED get its objects, clones of them, or the message. */
+function remember(msg, routes) {
+  const { receivers, ofClones } = routes;
   const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
   const sent = dataOf(msg);
   const clones = ofClones.length > receivers.length && parts.length ? clone(sent) : undefined;
@@ -25,7 +26,7 @@ function remember(msg, receivers, ofClones) {
   for (const value of Object.values(sent)) size += typeof value === 'string' ? value.length : 0;
   if (!away.has(msg._msgid)) away.set(msg._msgid, new Set());
   const original = new WeakRef(msg);
-  away.get(msg._msgid).add({ original, sent, clones, parts, receivers, ofClones, size });
+  away.get(msg._msgid).add({ original, sent, clones, parts, ...routes, size });
   bytes += size;
   for (const [id, entries] of away) {
     if (bytes <= MAX_BYTES) break;
@@ -48,12 +49,14 @@ function find(msg, receiver) {
     const parts = entry.parts
       .map(p => (isClone ? { ...p, value: entry.clones[p.key] } : p)) // which share buffers
       .filter(p => [p.digest, p.latest ?? ''].includes(digests.get(p.key)));
-    if (!best || parts.length > best.parts.length) best = { entry, parts };
+    const scalars = Object.keys(entry.sent).filter(key => Object.is(entry.sent[key], msg[key]));
+    const score = parts.length + scalars.length;
+    if (!best || score > best.score) best = { entry, parts, score };
   }
   return best;
 }
 
-/** Return the original of a message that Python left unchanged, else the copy with original parts. */
+/** Return the original with Python's changes, or else the copy with the original's parts. */
 function restore(msg, receiver) {
   const { entry, parts } = find(msg, receiver) ?? {};
   if (!entry) return msg;
@@ -62,8 +65,14 @@ function restore(msg, receiver) {
   away.get(msg._msgid).delete(entry);
   if (!away.get(msg._msgid).size) away.delete(msg._msgid);
   const [now, { sent }] = [dataOf(msg), entry];
-  const isUnchanged = Object.keys({ ...now, ...sent }).every(key => Object.is(now[key], sent[key]));
-  return (isUnchanged && entry.receivers.includes(receiver) && entry.original.deref()) || msg;
+  const changed = Object.keys({ ...now, ...sent }).filter(key => !Object.is(now[key], sent[key]));
+  const route = changed.length ? entry.inPlace : entry.receivers;
+  const original = route.includes(receiver) && entry.original.deref();
+  if (!original) return msg;
+  for (const key of changed)
+    if (Object.hasOwn(now, key)) original[key] = now[key];
+    else delete original[key];
+  return original;
 }
 
 /** Return, by property, the objects of which a Python node has copies. */

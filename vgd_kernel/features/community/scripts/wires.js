@@ -51,7 +51,11 @@ function cross(node, notify, call, msg, receiver) {
   try {
     notify(...call, outgoing(msg));
     if (receiver?.wires.some(port => port.length) || receiver?.[WIRED].isRemote === false)
-      originals.remember(msg, routeFrom(receiver, false), routeFrom(receiver, true));
+      originals.remember(msg, {
+        receivers: routeFrom(receiver, wired => !wired.clones),
+        ofClones: routeFrom(receiver, () => true),
+        inPlace: routeFrom(receiver, (wired, port) => wired.isInPlace && !wired.clones && !port)
+      });
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
@@ -162,6 +166,7 @@ class WiredNode extends HopTracker {
     this.readsPython = Boolean(mark.readsPython);
     this.canWait = Boolean(mark.canWait);
     this.clones = Boolean(mark.clones);
+    this.isInPlace = Boolean(mark.isInPlace);
     this.isRemote = Boolean(mark.isRemote);
     this.isTrusted = this.isCore && core.TRANSFORMS.has(node.type);
     this.partIds = mark.makesParts ? new PartIds() : undefined;
@@ -236,12 +241,12 @@ const causeNumber = () => (cause?.msg && cause.delivery?.number) || 0;
 const firstRunning = (node, port) => node.wires[port]?.find(id => node._flow.getNode(id)?.[WIRED]);
 
 /** The IDs of the nodes that get a message itself, up to one in Node.js. Later wires get clones. */
-function routeFrom(node, withClones, ids = []) {
+function routeFrom(node, passesOn, ids = []) {
   if (!node || ids.includes(node.id)) return ids;
   ids.push(node.id);
-  if (node[WIRED].isRemote && (withClones || !node[WIRED].clones))
-    for (const port of node.wires.keys())
-      routeFrom(wiredNodes.get(firstRunning(node, port))?.node, withClones, ids);
+  for (const port of node[WIRED].isRemote ? node.wires.keys() : [])
+    if (passesOn(node[WIRED], port))
+      routeFrom(wiredNodes.get(firstRunning(node, port))?.node, passesOn, ids);
   return ids;
 }
 
