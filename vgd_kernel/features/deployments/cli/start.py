@@ -22,7 +22,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         help="seconds to wait for a worker to run it (default: 10); 0 returns immediately",
     )  # fmt: skip
     parser.add_argument(
-        "--clear-context", nargs="*", metavar="KEY",
+        "--clear-context", action="extend", nargs="*", metavar="KEY",
         help="delete these context values, or all of them, and restart the deployment's nodes",
     )  # fmt: skip
 
