@@ -84,6 +84,16 @@ def test_a_lock_inside_an_object_is_reset_beside_its_data():
     assert warning.endswith("'all.a.mode'.")
 
 
+@pytest.mark.parametrize(
+    "visit",
+    ["light(all.find(r => r.id === msg.id))", "all.forEach(light)", "for (let r of all) light(r)"],
+)
+def test_a_lock_in_an_item_of_an_array_is_reset(visit):
+    code = f"""const all = flow.get('all'), off = room => {{ room.on = false }};
+      function light(r) {{ if (!r.on) {{ r.on = true; setTimeout(off, 9, r) }} }} {visit}"""
+    assert restore({"all": [{"id": 1, "on": True}]}, code)[0] == {"all": [{"id": 1, "on": False}]}
+
+
 def test_a_computed_key_does_not_match_the_keys_of_other_code():
     code = (TAKE + TIMER).replace("'k'", "`${msg.topic}`")
     assert restore({"pump": True, "k": True}, code, change("true"))[0] == {"k": True}
@@ -97,6 +107,7 @@ def test_a_computed_key_does_not_match_the_keys_of_other_code():
         (True, ["if (flow.get('k')) setInterval(tick, 9)"]),
         (True, [{"initialize": "setInterval(() => { if (cold()) flow.set('k', true) }, 9)"}]),
         (True, [TAKE, REQUEST]),
+        (True, [TAKE + "setTimeout(() => node.status({}), 9)"]),
         (True, [f"{TAKE} msg.items.forEach(() => {{ {FREE} }})"]),
         (False, [TAKE + TIMER]),
     ],
@@ -114,6 +125,8 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [f"if (msg.manual) flow.set('k', true); else {{ {TAKE} {TIMER} }}"]),
         (True, [{"func": TAKE + TIMER, "initialize": "if (flow.get('k')) setTimeout(stop, 9)"}]),
         (True, [{"func": TAKE + TIMER, "initialize": f"if (flow.get('k')) {TIMER}"}]),
+        (True, [{"initialize": f"flow.set('lock', () => {{ flow.set('k', true); {TIMER} }})"}]),
+        ([1], ["const r = pick(flow.get('k')); r.on = 1; setTimeout(() => { r.on = 0 }, 9)"]),
         (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
         (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),
         (True, [TAKE, REQUEST, f"if (msg.statusCode > 299) {FREE}"]),
@@ -169,3 +182,17 @@ async def test_a_timer_starts_again_after_nodejs_has_crashed(make_palette):
         await flow.until(lambda: any("were reset: 'k'" in line for line in flow.log))
         [second] = await flow.ask("f")
         assert second["payload"] != first["payload"]
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("timer", "passed"), [("setInterval", [1, 1]), ("setTimeout", [1, 0])])
+async def test_a_filter_lets_an_interval_start_again(make_palette, tmp_path, timer, passed):
+    code = f"{timer}(() => {{}}, 50); return msg"
+    entries = [
+        {"id": "changed", "type": "rbe", "wires": [["f"]]},
+        {"id": "f", "type": "function", "func": code, "wires": [["out"]]},
+    ]
+    for count in passed:
+        async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+            assert len(await flow.ask("changed", "on")) == count

@@ -67,13 +67,21 @@ def release_stale_locks(
     ``holding`` has the nodes that still have messages, which may release a lock themselves.
     """
     stores = [s for s in contexts.stores.values() if s.backend is None and not s.writes_through]
-    if not any(values for store in stores for values in store.last_known.values()):
+    filters = {
+        id: previous
+        for id, node in nodes.items()
+        if node.builtin_type == "rbe" and (previous := contexts.states.get(id, {}).get("previous"))
+    }
+    if not (filters or any(values for store in stores for values in store.last_known.values())):
         return
     restarted = [id for id in restarted if id in nodes and _may_wait(nodes[id])]
     if not restarted:
         return
     flow = _Flow(contexts, nodes, holding)
     yield from flow.failures.items()
+    for id in filters.keys() & flow.starters_of(restarted):
+        filters[id].clear()
+        yield id, "The restart ended a timer that its messages start, so the next message passes."
     results = {id: flow.locks_and_suspects(id) for id in restarted if flow.has_waits(id)}
     takes = [lock.take for locks, _ in results.values() for lock in locks]
     known: list[Lock] = []
@@ -96,8 +104,8 @@ def release_stale_locks(
         if kept:
             text = "The restart ended its timers and calls, but kept these context values"
             advice = (
-                "If the flow waits for one of them to change, reset it in On Start, or run "
-                "`vgd start NAME --clear-context KEY`."
+                "If the flow waits for one of them to change, reset it in On Start. For a "
+                "deployment, you can also run `vgd start NAME --clear-context KEY`."
             )
             yield id, f"{text}: {_names(kept)}. {advice}"
 
@@ -219,6 +227,11 @@ class _Flow:
     def has_waits(self, id: str) -> bool:
         return bool(self._codes[id].waits or self._starts[id].waits)
 
+    def starters_of(self, ids: Iterable[str]) -> list[str]:
+        """Return the nodes whose messages may start something endless in one of some nodes."""
+        endless = (id for id in ids if any(wait.is_endless for wait in self._codes[id].waits))
+        return reachable(endless, self._senders.__getitem__)
+
     def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
         """Return the locks that depend on a node's waits, and all writes that may take one."""
         code, start = self._codes[id], self._starts[id]
@@ -230,13 +243,17 @@ class _Flow:
         locks, suspects = list[Lock](), list[Write]()
         for wait in start.waits:
             locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
-            suspects += _related(start.writes, _tests(wait))
+            before = [write for write in start.writes if wait not in write.after]
+            undone = {w.place for w in start.writes if wait in w.after and not wait.is_endless}
+            suspects += _related(before, _tests(wait) | undone)
         for wait in code.waits:
             locks += _local_locks(code, wait)
             locks += self._shared_locks(id, wait, upstream)
             before = [write for write in (*earlier, *code.writes) if wait not in write.after]
             own = [write for write in code.writes if wait in write.after]
-            guards = _tests(wait) | tested if wait.is_endless else _tests(wait)
+            guards = _tests(wait) | tested
+            if not wait.is_endless:
+                guards = {p for p in _tests(wait) if len(_related(self.writes, [p])) > 1}
             suspects += _related(before, guards.union(write.place for write in own + later))
             suspects += _related(own + [w for w in later if w.value.constant], _tests(wait))
         reset = {write.place for write in start.writes if not write.branches and not write.after}

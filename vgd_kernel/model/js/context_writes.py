@@ -33,6 +33,7 @@ _AT_ONCE = re.compile(
 )
 """The functions that do not call their callback later."""
 
+_TIMERS = frozenset({"setInterval", "setTimeout"})
 _REPEATING = frozenset({"addListener", "on", "setInterval"})
 _MUTATING = frozenset({"clear", "pop", "push", "shift", "splice", "unshift"})
 _EXITS = frozenset({"BreakStatement", "ContinueStatement", "ReturnStatement", "ThrowStatement"})
@@ -166,6 +167,9 @@ class ContextWrites:
                 self._variables[name] = value
             case {"type": "AssignmentPattern"}:
                 self._bind(target["left"], value)
+            case {"elements": elements}:
+                for each in filter(None, elements):
+                    self._bind(each, _derived([value]))
             case {"properties": properties}:
                 for each in (each for each in properties if "key" in each):
                     self._bind(each["value"], self._member(value, self._name(each, "key")))
@@ -187,6 +191,9 @@ class ContextWrites:
                 self._branch(self._visit([tree.get("init"), condition]), body)
                 if not tree.get("update"):
                     self._repeat(earlier)
+            case {"type": "ForOfStatement", "left": {"declarations": [variable]}}:
+                self._bind(variable["id"], self._member(self._visit(tree["right"]), "*"))
+                self._visit(tree["body"])
             case {"type": "CatchClause"}:
                 self._branch(Value(), tree["body"])
             case {"type": "TryStatement"}:
@@ -228,7 +235,8 @@ class ContextWrites:
             case {"type": "ObjectExpression"}:
                 named = (each for each in tree["properties"] if "key" in each)
                 parts = {self._name(each, "key"): self._visit(each["value"]) for each in named}
-                value = Value(properties=parts, is_live=any(v.is_live for v in parts.values()))
+                is_live = any(part.is_live for part in parts.values())
+                value = Value(properties=parts, is_live=is_live)
             case {"type": "MemberExpression"}:
                 value = self._member(self._visit(tree["object"]), self._name(tree, "property"))
         return value
@@ -298,6 +306,9 @@ class ContextWrites:
             scope = next((s for s in self._variables.maps if name in s), self._variables.maps[-1])
             reads = old.reads.union(value.reads, *(each.reads for each in self._branches))
             scope[name] = replace(value, constant=COMPUTED, pattern="*", reads=reads)
+        else:  # some part of the values that it came from
+            for place in old.reads:
+                self._write(place, _derived([old]))
         return value
 
     def _write(self, place: Place, value: Value) -> None:
@@ -305,6 +316,10 @@ class ContextWrites:
             return
         if value.is_live:
             self._wait(is_endless=True)
+        if value.function is not None:  # any node may call it
+            self._branches += (Branch(frozenset()),)
+            self._invoke(value.function, ())
+            self._branches = self._branches[:-1]
         self.writes.append(Write(place, value, self._branches, self._after))
         for name, part in value.properties.items():
             self._write((*place, name), part)
@@ -329,12 +344,15 @@ class ContextWrites:
         earlier = self._after
         is_on_node = callee.get("object", {}).get("name") == "node"
         has_callback = any(each.function for each in arguments) and not _AT_ONCE.fullmatch(name)
-        if (has_callback or name in ("setInterval", "setTimeout")) and not is_on_node:
+        if (has_callback or name in _TIMERS) and not is_on_node:
             self._after += (self._wait(is_endless=name in _REPEATING),)
+        item = self._member(owner, "*")
         for each in arguments:
             if each.function is not None:
-                self._invoke(each.function, ())
+                self._invoke(each.function, arguments[2:] if name in _TIMERS else [item])
         self._after = earlier
+        if name in ("at", "find", "findLast"):
+            return item
         return _derived([owner, *arguments])
 
     def _access(self, owner: Place, method: str, arguments: Sequence[Value]) -> Value | None:
@@ -348,7 +366,8 @@ class ContextWrites:
         values = {"set": value, "add": constant(True), "delete": constant(UNDEFINED)}
         if method in values:
             self._write(place, values[method])
-        elif method in _MUTATING and owner[1:]:
+            return None if arguments[2:] else Value()  # a callback may follow
+        if method in _MUTATING and owner[1:]:
             self._write(owner, _derived([_stored(owner)]))
         return None
 
