@@ -32,6 +32,8 @@ def remove_tests_and_sources(site: Path) -> None:
         for file in list(package.rglob("*")):
             if file.suffix in suffixes:
                 file.unlink()
+    # an 830 kB logo of Dask's dashboard, which workers do not serve
+    (site / "distributed/http/static/images/python.png").unlink(missing_ok=True)
 
 
 def zip_pip(site: Path) -> None:
