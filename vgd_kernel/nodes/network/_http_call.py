@@ -14,8 +14,9 @@ from urllib.parse import quote, urlsplit
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
+from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.model.js.text import decode_component
-from vgd_kernel.model.js.values import is_number, number_text, to_json_text, to_text
+from vgd_kernel.model.js.values import in_order, is_number, number_text, to_json_text, to_text
 from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._headers import update
 
@@ -78,10 +79,12 @@ def query_string(values: Any) -> str:
     'a=x%20y&b=1&b=true&c='
     >>> query_string({"a": math.nan, "b": [math.inf, -0.0, 1e21], "c": []})
     'a=&b=&b=0&b=1e%2B21'
+    >>> query_string({"a": 1, "2": 2})
+    '2=2&a=1'
     """
     if not isinstance(values, (Mapping, list, bytes, bytearray)):
         return ""
-    pairs = values.items() if isinstance(values, Mapping) else enumerate(values)
+    pairs = in_order(values).items() if isinstance(values, Mapping) else enumerate(values)
     return "&".join(
         f"{_component(str(key))}={_component(_plain(item))}"
         for key, value in pairs
@@ -140,7 +143,7 @@ def make_body(headers: dict[str, Any], payload: Any) -> bytes:
         return bytes(payload)
     if isinstance(payload, str):
         return to_utf8(payload)
-    if is_number(payload):
+    if is_number(payload) and not isinstance(payload, BigInt):
         return number_text(payload).encode()
     if kind == "application/x-www-form-urlencoded":
         return query_string(payload).encode()
