@@ -1152,3 +1152,26 @@ async def test_a_stored_message_gets_the_changes_of_a_python_node(
     ]
     async with palette.run(entries, folder=RunFolder(tmp_path)) as flow:
         assert [msg["payload"] for msg in await flow.ask("f", 1)] == [stored]
+
+
+@pytest.mark.asyncio
+async def test_a_redelivered_message_is_reported_as_a_copy(palette, tmp_path):
+    (tmp_path / "a.txt").write_text("read")
+    entries = [
+        FUNCTION | {"func": "msg.meter = flow.get('meter'); return msg", "wires": [["read"]]},
+        {"id": "read", "type": "file in", "filename": "a.txt", "wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": "msg.meter.kwh++; return {payload: flow.get('meter').kwh}"},
+    ]
+    pending = {"node": "read", "msg": {"_msgid": "a", "meter": {"kwh": 0}}, "crashes": -1}
+    saved = {"contexts": {"memory": {"t": {"meter": {"kwh": 0}}}}, "logs": {":pending": [pending]}}
+    async with palette.run(entries, folder=RunFolder(tmp_path), snapshot=saved) as flow:
+        assert any("their objects are now copies" in line for line in flow.log)
+
+
+@pytest.mark.asyncio
+async def test_timers_that_end_with_unsent_messages_are_reported(palette):
+    code = "setTimeout(() => node.send(this.msg), 1e6); return msg"
+    async with palette.run([FUNCTION | {"func": code}]) as flow:
+        flow.run.custody.accept(lambda: flow.run.send("f", {}), lambda: None)
+        await flow.until(lambda: flow.messages)
+    assert any("stops with pending timers" in line for line in flow.log)

@@ -138,6 +138,12 @@ def test_a_value_that_could_be_data_stays_with_a_warning(value, chain):
     assert "kept these context values: 'k'." in warning
 
 
+def test_a_lock_that_travels_with_the_message_is_named():
+    take = "const pump = flow.get('pump'); pump.busy = true; msg.pump = pump; return msg"
+    _, [warning] = restore({"pump": {"busy": True, "n": 2}}, take, REQUEST, "msg.pump.busy = false")
+    assert "kept these context values: 'pump.busy'." in warning
+
+
 def test_a_lock_stays_for_a_message_that_is_delivered_again():
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"})[0] == {"k": True}
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}

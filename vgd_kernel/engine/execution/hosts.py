@@ -134,7 +134,7 @@ class Hosts:
 
     def place(self, starting: Iterable[RunningNode]) -> None:
         """Adopt the islands of the current plan, and log the warnings that are new."""
-        plan, contexts, before = self._components.plan, self._components.contexts, self.islands
+        plan, before = self._components.plan, self.islands
         self._deploys += 1
         self.islands, known = self.islands_of(plan), set(before.warnings)
         if self.islands.hosted:
@@ -150,12 +150,21 @@ class Hosts:
         for id in (before.refreshed | self.islands.refreshed) & self._components.nodes.keys():
             is_on = id in self.islands.refreshed
             self._components.nodes[id].refresh = partial(self._refresh, id) if is_on else None
-            was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
-            if was_held and self._components.nodes[id].target is None and not before.hosted:
-                text = "Its messages waited over a restart, so their objects are now copies, not"
-                text += " those in the context. Look them up there by ID."
-                self._components.reports.log(self._components.nodes[id], "warn", text)
+        for id in () if before.hosted else self._with_restored_copies():
+            text = "Its messages waited over a restart, so their objects are now copies, not"
+            text += " those in the context. Look them up there by ID."
+            self._components.reports.log(self._components.nodes[id], "warn", text)
         self._move_contexts(before)
+
+    def _with_restored_copies(self) -> Iterator[str]:
+        """Yield the starting nodes whose restored messages may have had objects of a context."""
+        contexts, nodes = self._components.contexts, self._components.nodes
+        pending = self._components.custody.restored_receivers()
+        for id in self.islands.sharing & nodes.keys():
+            was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
+            was_working = id in pending and any(nodes[id].plan.wires)
+            if nodes[id].target is None and (was_working or (was_held and nodes[id].refresh)):
+                yield id
 
     def _move_contexts(self, before: Islands) -> None:
         """Prepare the contexts of the tabs that change their engine, and log what they lose."""

@@ -94,13 +94,15 @@ class Islands:
         reasons: Why, by the id of the tab; nodes on no tab count as the tab ``""``.
         hosted: Ids of the nodes that Node.js runs.
         warnings: Where the result may differ from Node-RED's, now or after a restart.
-        refreshed: Python nodes that hold copies of objects which Node.js may change meanwhile.
+        sharing: Python nodes whose messages may have objects that a function has kept.
+        refreshed: Those that hold copies of objects which Node.js may change meanwhile.
     """
 
     reasons: Mapping[str, str] = field(default_factory=dict)
     hosted: frozenset[str] = frozenset()
     warnings: tuple[Problem, ...] = ()
     refreshed: frozenset[str] = frozenset()
+    sharing: frozenset[str] = frozenset()
 
     def engines(self, plan: Plan) -> dict[str, TabEngine]:
         python = TabEngine("python", "Nothing on this tab needs Node-RED's runtime.")
@@ -180,7 +182,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
     advice = "To get the same result in both, send a clone of that message."
     warnings += [_warning(node, text, advice) for node in _changing_copies(plan, others)]
     holders = frozenset(node.id for node in others if _holds_objects(node))
-    return replace(islands, warnings=tuple(warnings), refreshed=holders)
+    return replace(islands, warnings=tuple(warnings), refreshed=holders, sharing=frozenset(sharing))
 
 
 def _changing_copies(plan: Plan, nodes: Collection[NodePlan]) -> Iterator[NodePlan]:

@@ -256,8 +256,16 @@ class _Flow:
                 guards = {p for p in _tests(wait) if len(_related(self.writes, [p])) > 1}
             suspects += _related(before, guards.union(write.place for write in own + later))
             suspects += _related(own + [w for w in later if w.value.constant], _tests(wait))
+        if code.waits:
+            suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
         reset = {write.place for write in start.writes if not write.branches and not write.after}
         return locks, [write for write in suspects if write.place not in reset]
+
+    def _writes_through_messages(self, senders: Iterable[str], users: Iterable[str]) -> list[Write]:
+        """Return the writes that may reach a context value through a message that has it."""
+        names = {name for id in users for name in self._codes[id].assigned}
+        places = {place for id in senders for place in self._codes[id].passed}
+        return [Write((*place, name), Value()) for place in places for name in names]
 
     def _shared_locks(self, id: str, wait: Wait, upstream: Sequence[str]) -> Iterator[Lock]:
         """Yield the locks that one node takes, and another one holds or releases."""
@@ -377,6 +385,10 @@ def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
         for rule in entry.get("rules") or ():
             if rule.get("pt") in scopes:
                 result.writes.append(Write(place(rule["pt"], rule.get("p")), _value_of(rule)))
+            elif rule.get("tot") in scopes:
+                result.passed.add(place(rule["tot"], rule.get("to")))
+            else:
+                result.assigned.update(str(rule.get("p")).split(".")[1:])
     return result
 
 

@@ -111,6 +111,8 @@ class ContextWrites:
 
     Attributes:
         reads: The values that it reads before it waits.
+        passed: The values that it puts into other objects, such as a message.
+        assigned: The names of the properties that it sets in other objects, except ``msg``.
     """
 
     def __init__(self, scopes: Mapping[str, str], tree: Tree | None = None) -> None:
@@ -122,6 +124,8 @@ class ContextWrites:
         self.writes: list[Write] = []
         self.waits: list[Wait] = []
         self.reads: set[Place] = set()
+        self.passed: set[Place] = set()
+        self.assigned: set[str] = set()
         self._scopes = {name: Value((glob.escape(id),)) for name, id in scopes.items()}
         self._variables = ChainMap({**self._scopes, "undefined": constant(UNDEFINED)})
         self._branches: tuple[Branch, ...] = ()
@@ -235,6 +239,7 @@ class ContextWrites:
             case {"type": "ObjectExpression"}:
                 named = (each for each in tree["properties"] if "key" in each)
                 parts = {self._name(each, "key"): self._visit(each["value"]) for each in named}
+                self.passed |= _derived(parts.values()).reads
                 is_live = any(part.is_live for part in parts.values())
                 value = Value(properties=parts, is_live=is_live)
             case {"type": "MemberExpression"}:
@@ -306,8 +311,11 @@ class ContextWrites:
             scope = next((s for s in self._variables.maps if name in s), self._variables.maps[-1])
             reads = old.reads.union(value.reads, *(each.reads for each in self._branches))
             scope[name] = replace(value, constant=COMPUTED, pattern="*", reads=reads)
-        else:  # some part of the values that it came from
-            for place in old.reads:
+        else:
+            self.passed |= value.reads
+            if "property" in target and target["object"].get("name") != "msg":
+                self.assigned.add(self._name(target, "property"))
+            for place in old.reads:  # it may be a part of these
                 self._write(place, _derived([old]))
         return value
 

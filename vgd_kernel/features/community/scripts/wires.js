@@ -411,6 +411,8 @@ function interceptNodes({ prototype }, { log, util }) {
     close(removed) {
       const wired = this[WIRED];
       if (!wired) return close.call(this, removed);
+      if (watching.isDurable && core.isDue(this) && /\bnode\.send\b/.test(this.func))
+        this.warn('It stops with pending timers. As in Node-RED, what they would send is lost.');
       wired.isRemote = true; // what is on its way goes to the node's successor
       wiredNodes.delete(this.id);
       // else the process ends, and the next one gets them again
