@@ -202,3 +202,14 @@ async def test_a_filter_lets_an_interval_start_again(make_palette, tmp_path, tim
     for count in passed:
         async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
             assert len(await flow.ask("changed", "on")) == count
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_timer_starts_again_after_its_tab_has_changed_engines(make_palette):
+    code = f"{TAKE} setInterval(() => {{}}, 1e6); return msg"
+    poller = {"id": "f", "type": "function", "func": code, "wires": [["out"]]}
+    async with make_palette().run([poller]) as flow:
+        assert [len(await flow.ask("f")) for _ in range(2)] == [1, 0]
+        await flow.deploy([poller, poller | {"id": "g", "func": "return this.msg"}])
+        assert [len(await flow.ask("f")) for _ in range(2)] == [1, 0]

@@ -183,6 +183,8 @@ class Hosts:
         for key in export_values(contexts, _owners(plan, _functions(plan, entering))):
             text = "has a function, timer or instance that cannot move to Node-RED's runtime"
             self.log("warn", f"The context value {key!r} {text}, so it was deleted.")
+        if self.is_redeployed():
+            self.release_locks(_functions(plan, entering))
 
     def _refresh(self, id: str, msgs: Iterable[Message]) -> None:
         if self._host is not None:

@@ -40,6 +40,7 @@ _CALLERS = frozenset({"exec", "file", "file in", "http request", "link call", "t
 """The core nodes that wait for something outside, and whose messages a restart may drop."""
 
 _WAITS = re.compile(r"=>|\b(?:await|function|new|setInterval|setTimeout)\b|[{,]\s*\w+\(")
+_ENDED = "The restart ended its timers, calls or stored functions"
 _MAX_NAMES = 20
 
 
@@ -91,7 +92,7 @@ def release_stale_locks(
             known.append(lock)
             released += (path for store in stores for path in _release(store, lock, flow.writes))
         if released:
-            text = "The restart ended its timers and calls, so these context values were reset"
+            text = f"{_ENDED}, so these context values were reset"
             yield id, f"{text}: {_names(released)}."
     for id, (_, suspects) in results.items():
         kept = [
@@ -102,7 +103,7 @@ def release_stale_locks(
             if _may_be_taken(suspect, value, known)
         ]
         if kept:
-            text = "The restart ended its timers and calls, but kept these context values"
+            text = f"{_ENDED}, but kept these context values"
             advice = (
                 "If the flow waits for one of them to change, reset it in On Start. For a "
                 "deployment, you can also run `vgd start NAME --clear-context KEY`."
@@ -148,9 +149,11 @@ def _release(store: NamedStore, lock: Lock, writes: Iterable[Write]) -> Iterator
     """Leave out a lock's keys, or reset it inside their values. Yield the paths that changed."""
     place = lock.take.place
     others = {w.place[1] for w in writes if w.place[0] == place[0] and "*" not in w.place[1]}
-    for (scope, key), value in list(_matches(store.values, place[:2])):
+    for (scope, key), _ in list(_matches(store.values, place[:2])):
         if "*" in place[1] and escape(str(key)) in others:
             continue
+        store.reload(scope, [key])
+        value = store.exact(scope, key)
         paths = [path for path, part in _matches(value, place[2:]) if lock.is_taken(part)]
         if paths and place[2:]:
             for _, owner in _matches(value, place[2:-1]):
