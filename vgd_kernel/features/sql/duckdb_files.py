@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
@@ -29,6 +28,11 @@ _EXAMPLES = r"""FROM (FROM {} SELECT if(contains(COLUMNS(*)::TEXT, ':'), COLUMNS
         max(regexp_extract(COLUMNS(*), '^[\d/.-]+[T ][\d:. ]+[-+][0:]*[1-9].*'))]"""
 """For each column, a cell with a time of day, one with a zone, and one that is not in UTC."""
 
+_UNCHECKED = (
+    "A file in the SQL could not be read again, so it was not checked for dropped times of day or "
+    'time zones. To have it checked, load it with "read table".'
+)
+
 
 def dropped_times(
     connection: Any, sql: str, values: Sequence[Any], tables: Mapping[str, Mapping[str, str]]
@@ -54,7 +58,8 @@ def dropped_times(
         if call.lower().startswith("read_csv") and "all_varchar" not in call.lower():
             call += ", all_varchar = true"
         # an error on the statement's own connection would abort its transaction
-        with contextlib.suppress(duckdb.Error), connection.cursor() as cursor:
+        cursor = connection.cursor()
+        try:
             cursor.execute("SET SESSION TimeZone = 'UTC'")
             columns = cursor.execute(f"DESCRIBE FROM {call})", arguments).fetchall()
             if "json" in call.partition("(")[0].lower() and "columns" not in call.lower():
@@ -65,3 +70,7 @@ def dropped_times(
             rows = [dict(zip(names, row, strict=True)) for row in zip(*examples, strict=True)]
             warnings = losses(Arguments(rows, None), insert, Database(engine="duckdb"), tables)
             yield from (text for text in warnings if re.search("(drops|keep) the time", text))
+        except duckdb.Error:
+            yield _UNCHECKED
+        finally:
+            cursor.close()

@@ -41,6 +41,9 @@ DROPS_NESTED_ZONE = (
     'Column "{}" has nested times, whose time zone DuckDB does not keep, so a time may fall on '
     "another day. Convert them to text first, or give them a column of their own."
 )
+WIDER_TYPES = "These columns have a wider type than their source: "
+"""The start of a notice that is passed with the warnings, but logged as information."""
+
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
 
@@ -54,7 +57,8 @@ class Incoming(NamedTuple):
             table with its name takes precedence.
         mentions: For a server, `Script.names` of the script that reads it.
         uneven: For DuckDB, the JSON of the columns whose objects have different keys.
-        losses: Warnings about nanoseconds, and about nested types that JSON does not have.
+        losses: Warnings about nanoseconds, and about nested types that JSON does not have; also
+            the notice of `WIDER_TYPES`.
     """
 
     name: str
@@ -205,6 +209,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         losses = [*_lost_nanoseconds(arrays, dialect)]
+        if dialect != "sqlite" and not isinstance(value, list):  # rows declare no types
+            losses += _widened(arrays, columns, dialect)
         if dialect == "duckdb":
             nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
@@ -227,6 +233,14 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
     losses += [text for x, array in arrays.items() for text in json_losses(x, array)]
     return Incoming(name, columns, [*zip(*cells, strict=True)], is_optional, zones, losses=losses)
+
+
+def _widened(arrays: Mapping[str, Any], types: Mapping[str, str], dialect: str) -> Iterable[str]:
+    """Yield the notice about the columns that a new stored table would give a wider type."""
+    narrow = r"decimal\d+\(" + "(?!3[89]|[4-7][0-9])" * (dialect != "postgresql")
+    narrow += "|u?int(8|16|32)|float" * (dialect != "duckdb")
+    if names := [f'"{x}" ({types[x]})' for x in arrays if re.match(narrow, str(arrays[x].type))]:
+        yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, create the table, then append."
 
 
 def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:

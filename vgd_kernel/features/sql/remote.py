@@ -26,6 +26,7 @@ from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
     SETS_ZONE,
     WIDEN,
+    WIDER_TYPES,
     Incoming,
     as_json,
     clock_duration,
@@ -350,6 +351,8 @@ class ServerDriver:
                     raise
                 zone = str(cursor.connection.info.timezone)
                 fetched.declared = [declared_type(raw, at, zone) for at in range(len(names))]
+                if self._database.output != "rows":
+                    fetched.warnings.update(_widened(columns, self._database.output))
             return fetched
 
     def _names(
@@ -719,6 +722,14 @@ def _bound(value: Any, dialect: str) -> Any:
         dialect in ("mysql", "mssql", "sqlite") or any(isinstance(item, Mapping) for item in value)
     )
     return as_json(value) if is_json or isinstance(value, Mapping) else value
+
+
+def _widened(columns: Sequence[Any], output: str) -> Iterator[str]:
+    """Yield the notice about psycopg's columns whose declared size a result does not keep."""
+    narrow = (x for x in columns if re.match(r"int[24]$|float4$|numeric\((?!38)", x.type_display))
+    if names := ", ".join(f'"{x.name}" (was {x.type_display})' for x in narrow):
+        method = "cast()" if output == "arrow" else "Exact decimals, then astype()"
+        yield f"{WIDER_TYPES}{names}. For exact types, use {method} in a Python node."
 
 
 def declared_type(result: Any, at: int, zone: str) -> str:

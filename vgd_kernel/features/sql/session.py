@@ -18,6 +18,7 @@ from vgd_kernel.features.sql.incoming import (
     NO_NANOSECONDS,
     SETS_ZONE,
     SHARED_KEYS,
+    WIDER_TYPES,
     Bound,
     Incoming,
     quoted,
@@ -406,7 +407,7 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
-        losses = (text for each in message.tables for text in each.losses)
+        losses = (x for each in message.tables for x in each.losses if WIDER_TYPES not in x)
         fetched.warnings.update(x for x in losses if fetched.changed or NO_NANOSECONDS in x)
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
@@ -438,9 +439,10 @@ class Session:
         return True
 
     def _write(self, table: Incoming) -> Fetched:
-        name = self._driver.stored_name(table.name) or table.name
+        name = (stored := self._driver.stored_name(table.name)) or table.name
         dialect, if_exists = self.database.dialect, self.database.if_exists
-        warnings = []
+        is_new = not stored or if_exists == "replace"
+        warnings = [text for text in table.losses if is_new and WIDER_TYPES in text]
         if self.database.engine != "server" and name != table.name:  # servers fold names anyway
             warnings += [_OTHER_CASE.format(name, table.name)] * (if_exists == "replace")
             name = table.name

@@ -542,3 +542,37 @@ def test_files_that_sql_reads_are_checked(tmp_path, sql, type, cell, effect):
         assert run.wait(PATIENCE_S)
         logs = [line.text for line in run.logs() if line.level != "info"]
     assert ['"seen"' in x and effect in x for x in logs] == [True] * bool(effect), logs
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["duckdb", "server"])
+def test_wider_stored_types_are_logged_once(stack, url, engine):
+    desk = Desk(
+        stack, engine=engine, **({"credentials": {"url": url}} if engine == "server" else {})
+    )
+    live = desk.start("", table=f"{desk.table}_wide", if_exists="replace")
+    for _ in range(2):
+        call(live, payload=pa.table({"id": [1], "net": pa.array([1], pa.decimal128(12, 2))}))
+    [line] = [x for x in live.logs() if "wider type" in x.text]
+    assert (line.level, '"net" (DECIMAL' in line.text, '"id"' in line.text) == ("info", True, False)
+
+
+@pytest.mark.integration
+def test_wider_result_types_are_logged(stack, url):
+    sql = "SELECT 1::int2 a, 1::real b, 1::numeric(12,2) c, 1::int8 d"
+    live = Desk(stack, engine="server", credentials={"url": url}).start(sql, output="dataframe")
+    call(live, payload={})
+    [line] = live.logs()
+    assert line.level == "info"
+    assert '"a" (was int2), "b" (was float4), "c" (was numeric(12,2)).' in line.text
+
+
+@pytest.mark.integration
+def test_a_file_that_cannot_be_checked_gets_a_warning(stack, tmp_path):
+    (tmp_path / "v.csv").write_text("seen\n2024-03-03 08:15:00\n")
+    live = Desk(stack, engine="duckdb").start(
+        "CREATE TABLE v (seen DATE); SET VARIABLE f = 'v.csv'; "
+        "INSERT INTO v FROM read_csv(getvariable('f'))"
+    )
+    call(live, payload={})
+    assert "was not checked" in str([line.text for line in live.logs()])

@@ -22,7 +22,7 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
-from vgd_kernel.features.sql.incoming import is_table
+from vgd_kernel.features.sql.incoming import WIDER_TYPES, is_table
 from vgd_kernel.features.sql.losses import losses
 from vgd_kernel.features.sql.model import (
     Arguments,
@@ -496,9 +496,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
         if any(each.is_repeat for each in results) and ids_of.may_get_copies:
             results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
         for each in results:  # a query's other types are no change of its values
-            attempts.add_warnings(
-                [x for x in each.warnings if each.changed or RETURNED_AS not in x]
-            )
+            texts = (x for x in each.warnings if WIDER_TYPES not in x)
+            attempts.add_warnings([x for x in texts if each.changed or RETURNED_AS not in x])
         if node.if_exists == "replace" and any(map(_is_later_part, msgs)):
             attempts.add_warnings([_LAST_PART])
             results[0] = replace(results[0], warnings=[*results[0].warnings, _LAST_PART])
@@ -566,7 +565,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         warnings = [*result.warnings, *_local_times(result.rows, json_writer())]
         for warning in (each for each in warnings if each not in warned):
             warned.add(warning)
-            ctx.log(warning, level="warn")
+            ctx.log(warning, level="info" if WIDER_TYPES in warning else "warn")
         is_load = not result.columns and (node.table or is_table(msg.get("payload")))
         if is_load and result.changed != shown:  # its output has no rows to count
             shown = result.changed
