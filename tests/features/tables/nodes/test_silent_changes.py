@@ -560,3 +560,55 @@ def test_declared_text_that_loses_a_plus_sign_gives_a_warning(suffix):
     assert list(reading.frame["v"]) == [4930123, 441234]
     assert ['"v"' in text and "plus sign" in text for text in reading.warnings] == [True]
     assert not read_table(f"a.{suffix}", Options(types={"v": "number"})).warnings
+
+
+@pytest.mark.parametrize(
+    ("cells", "count"),
+    [
+        (["9007199254740993", "9007199254740992", "0.5"], 1),
+        (["1.000000000000000001", "1.000000000000000002", None], 1),
+        (["9007199254740993", "9007199254740992", None], 0),
+        (["0.30000000000000004", "1.500000000000000000"], 0),
+    ],
+)
+def test_text_that_loses_digits_in_a_step_gets_a_warning(cells, count):
+    for _, warnings in (
+        *(calculated(x, s=cells) for x in ("number(s)", "s + 0", "number(trim(s))")),
+        applied("clean table", {"s": cells}, rules=[{"action": "number", "columns": ["s"]}]),
+        applied("group rows", {"s": cells}, summaries=[{"column": "s", "function": "sum"}]),
+    ):
+        assert sum('"s" has more digits' in text for text in warnings) == count
+    assert not calculated("s > 1", s=cells)[1]
+
+
+@pytest.mark.parametrize(
+    ("type", "cells"),
+    [("decimal(9,2)", "0.5\n5%"), ("number", "5 €\n$5"), ("integer", "1.5"), ("day", "1/2/2024")],
+)
+def test_a_set_type_holds_or_a_strict_reading_fails(type, cells):
+    assert read(f"b\n{cells}\n", types={"b": type}).warnings
+    with pytest.raises(TableError, match='"b" cannot be read as'):
+        read(f"b\n{cells}\n", types={"b": type}, is_strict=True)
+
+
+def test_the_year_1_is_a_day():
+    reading = read("d\n2024-01-01\n0001-01-01\n", types={"d": "day"})
+    assert (reading.frame["d"][1], reading.warnings) == (datetime.date.min, [])
+
+
+def test_like_escape_names_the_backslash():
+    with pytest.raises(Exception, match="escape with a backslash"):
+        calculated("s like '1!%' escape '!'", s=["1%"])
+    assert calculated(r"s like '1\%'", s=["1%", "10"])[0].to_pylist() == [True, False]
+
+
+def test_another_file_resolves_the_dates_of_a_strict_reading():
+    reading = read("d\n1/2/2024\n", "d\n13/2/2024\n", types={"d": "day"}, is_strict=True)
+    assert reading.frame["d"][0] == datetime.date(2024, 2, 1)
+
+
+def test_intervals_without_months_are_durations_in_parquet():
+    stored({"span": [pa.MonthDayNano([0, 1, 5000]), None]}, "t.parquet")
+    assert parquet.read_table("t.parquet")[0].to_pylist() == [datetime.timedelta(1, 0, 5), None]
+    with pytest.raises(TableError, match="no type for"):
+        stored({"span": [pa.MonthDayNano([1, 0, 0])]}, "t.parquet")

@@ -9,7 +9,9 @@ import pyarrow as pa
 import pytest
 from table_chains import assert_as_reference, query_of, run
 
+from vgd_kernel.features.tables.nodes._helpers.joins import join_nearest, join_rows
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan import lowering
@@ -104,3 +106,28 @@ def test_decimals_are_exact_whatever_their_size(types, always_fits):
         else:
             assert_as_reference(result, table, [(step, [])])
             assert result.frame.iloc[:, -1].equals(step.apply(table)[0].iloc[:, -1]), step
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("dtype", ["float32", "Float32"])
+def test_a_float32_equals_the_decimal_that_it_shows(dtype):
+    cells = [*map(Decimal, ("0.30", "4.35", "1234567.125", "16777217"))]
+    decimals = pd.array(cells, pd.ArrowDtype(pa.decimal128(12, 3)))
+    table = pd.DataFrame({"a": decimals, "g": pd.array([*map(float, cells)], dtype)})
+    for formula in ("a = g", "a between g and g", "not (g < a or g > a)"):
+        step = AddColumn(column="x", mode="expression", expression=formula)
+        assert values(step, table) == [True, True, True, False]
+        links = [(step, [])]
+        assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+    other = pd.DataFrame({"a": table["g"], "n": range(4)})
+    assert join_rows(table, other, ["a"], "inner")["n"].tolist() == [0, 1, 2]
+    assert join_nearest(table, other, ["a"])["n"].tolist() == [0, 1, 2, 3]
+
+
+@pytest.mark.integration
+def test_a_query_leaves_text_that_loses_digits_to_pandas():
+    links = [(CleanTable(rules=[{"action": "number", "columns": ["s"]}]), [])]
+    table = pd.DataFrame({"s": ["0.5", "0.30000000000000004", None, "9007199254740993"]})
+    assert_as_reference(lowering.collect(query_of(table[:3], links), run), table[:3], links)
+    with pytest.raises(lowering.NotLowered):
+        lowering.collect(query_of(table, links), run)

@@ -37,8 +37,8 @@ _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
-def numbers(table: Table, name: str, field: str) -> str:
-    """Return the code of a column as numbers.
+def numbers(table: Table, name: str, field: str, *, is_check: bool = False) -> str:
+    """Return the code of a column as numbers; with ``is_check``, the caller only validates it.
 
     Raises:
         FieldError: It holds dates, or mostly other texts.
@@ -58,7 +58,34 @@ def numbers(table: Table, name: str, field: str) -> str:
     if kind == "text":
         code = f"plain_numbers({code})"
         warn_of_equal_numbers(table, {name: table.frame[name]})
+        if not is_check:
+            warn_of_rounding(table, code, name)
     return converted(table, name, f"parse_numbers({code})", "number", advice, field)
+
+
+def warn_of_rounding(table: Table, code: str, name: str | None = None) -> None:
+    """Warn if `parse_numbers` drops digits of a column's plain numbers, or of calculated text."""
+    import pyarrow as pa
+
+    if (frame := table.frame) is None:
+        return
+    source = evaluate(code, {table.name: frame}) if name is None else frame[name]
+    if not (is_long := source.astype("string").str.len().fillna(0).to_numpy(int) > 15).any():
+        return
+    strings = source if name is None else evaluate(code, {table.name: frame})
+    if (values := functions()["parse_numbers"](strings)).dtype.kind != "f":
+        return
+    is_long &= values.notna().to_numpy()
+    strings, exact = strings[is_long].astype("string"), functions()["to_decimal"]
+    shortest = pa.array(values[is_long]).cast("string").to_pandas().array
+    suspects = map(exact, strings[strings.str.rstrip("0") != shortest].unique())
+    if any(number and number != exact(float(number)) for number in suspects):
+        names = quoted(x for x in frame.columns if table.column(x) in code)
+        table.warn(
+            f"The text in {names or 'the formula'} has more digits than a number can hold, so it "
+            "was rounded to about 16 digits, and different values may become equal. To keep them, "
+            'set the column type to decimal in "read table".'
+        )
 
 
 def warn_of_equal_numbers(table: Table, columns: Mapping[str, pd.Series[Any]]) -> None:
@@ -339,8 +366,9 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
         table.warn(f'Column "{name}" has lists or objects, which are ordered as text.')
     if (kind := functions()["order_kind"](column)) == "number":
         if not functions()["has_letter_codes"](table.frame[name]):
-            code = numbers(table, name, field)  # reports nonnumeric cells
-            if template.startswith("comparable_text") and not functions()["has_codes"](column):
+            has_codes = functions()["has_codes"](column)
+            code = numbers(table, name, field, is_check=has_codes)  # reports nonnumeric cells
+            if template.startswith("comparable_text") and not has_codes:
                 warn_of_merging(table, name, code)
         else:
             warn_of_unclear_separator(table, name, column)

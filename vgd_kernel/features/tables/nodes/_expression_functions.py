@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     has_lists,
     has_mixed_codes,
     warn_of_merging,
+    warn_of_rounding,
     warn_of_unsure_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
@@ -415,6 +416,8 @@ def _converter(kind: Kind, template: str) -> Write:
         if value.kind == "text" and value.column is None and not value.is_single:
             scope.may_gain_na = True
             code, table = template.format(value.code), scope.table
+            if kind == "number":
+                warn_of_rounding(table, value.code)
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
         return replace(scope.to(kind, value), column=None, is_day=False, order=())

@@ -238,7 +238,10 @@ class _Parser:
             self._expect("and", "price between 1 and 3")
             return _joined("between", left, low, self._sum())
         if name != "in":
-            return replace(_joined(name, left, self._sum()), form="call")
+            pattern = self._sum()
+            if self._is_next("escape"):
+                raise self._unexpected(r"Remove it, and escape with a backslash: like '100\%'.")
+            return replace(_joined(name, left, pattern), form="call")
         if not self._take("("):
             raise self._unexpected('Expected a list, such as ("a", "b").')
         items, closing = self._list()

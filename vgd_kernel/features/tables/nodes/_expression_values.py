@@ -236,7 +236,7 @@ class Scope:
 
     def exact(self, value: Value) -> str:
         """Return the code of a column of numbers with all their digits, for the decimal helpers."""
-        number = value if value.is_decimal else self.to("number", value)
+        number = value if value.is_decimal else self.to("number", value, is_check=True)
         if isinstance(number.constant, _columns.LongNumber):
             number = constant(number.constant.digits)
         if value.kind == "text" and value.column:
@@ -302,7 +302,7 @@ class Scope:
             return f'as_type({self.series(value).code}, "date32[pyarrow]")'
         return self.decimals(value) if value.is_decimal else value.array or value.code
 
-    def to(self, kind: Kind, value: Value) -> Value:
+    def to(self, kind: Kind, value: Value, *, is_check: bool = False) -> Value:
         """Convert a value to a type, where users would expect an implicit conversion.
 
         Raises:
@@ -314,7 +314,7 @@ class Scope:
             raise self._type_error(kind, value)
         if value.column is not None:
             try:
-                result = self._column_to(kind, value, value.column)
+                result = self._column_to(kind, value, value.column, is_check=is_check)
                 code = result.code.replace(self.table.column(value.column), value.code, 1)
                 return replace(result, code=code)  # with its guard
             except FieldError as error:
@@ -353,6 +353,7 @@ class Scope:
 
     def _calculated_to(self, kind: Kind, value: Value) -> Value:
         if value.is_numeral and kind == "number":
+            _columns.warn_of_rounding(self.table, self.series(value).code)
             return Value(f"parse_numbers({self.series(value).code})", kind, span=value.span)
         if value.is_decimal and kind == "number":
             return Value(f"decimal_floats({self.decimals(value)})", kind, span=value.span)
@@ -422,7 +423,7 @@ class Scope:
             "pd.NaT" if kind == "date" else "np.nan", kind, is_single=True, span=value.span
         )
 
-    def _column_to(self, kind: Kind, value: Value, name: str) -> Value:
+    def _column_to(self, kind: Kind, value: Value, name: str, *, is_check: bool) -> Value:
         table, code, has_zone = self.table, value.code, False
         if table.frame is None:
             return Value(
@@ -430,7 +431,7 @@ class Scope:
             )
         dtype = table.frame[name].dtype
         if kind == "number":
-            code = _columns.numbers(table, name, self.field)
+            code = _columns.numbers(table, name, self.field, is_check=is_check)
             if value.kind == "boolean" or dtype.name == "null[pyarrow]":
                 code += '.astype("int64")' if dtype.name == "bool" else '.astype("Int64")'
             self.may_be_na |= code != table.column(name) and dtype.name != "bool"

@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     read_number,
     stray_word_columns,
     texts,
+    warn_of_rounding,
 )
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import call
@@ -202,9 +203,10 @@ class Cleaning(Item):
     def _number(self, table: Table, name: str, field: str) -> str:
         if table.kind(name) != "text" and table.frame is not None:
             return numbers(table, name, field)
-        code = f"parse_numbers(number_text({texts(table, name)}, {literal(self.decimal)}))"
+        code = f"number_text({texts(table, name)}, {literal(self.decimal)})"
+        warn_of_rounding(table, code, name)
         advice = "Choose the number format, or choose another column."
-        return converted(table, name, code, "number", advice, field)
+        return converted(table, name, f"parse_numbers({code})", "number", advice, field)
 
 
 class CleanTable(TableStep):

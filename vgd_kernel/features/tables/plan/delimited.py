@@ -67,8 +67,9 @@ _MARGIN = 1.1
 _INTEGER = "0|-?[1-9][0-9]{0,17}"
 _SPACE = r"\pZ\x85"  # in RE2, \s is only ASCII
 _BOOLEAN = "true|false|True|False|TRUE|FALSE"
+_CENTURY = "(?:1[7-9]|2[01])"  # nanoseconds hold these
 _DAY = (
-    "(?:(?:1[7-9]|2[01])[0-9]{2}-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])"
+    f"(?:{_CENTURY}[0-9][0-9]-(?:(?:0[1-9]|1[0-2])-(?:0[1-9]|1[0-9]|2[0-8])"
     "|(?:0[13-9]|1[0-2])-(?:29|30)|(?:0[13578]|1[02])-31)"
     "|(?:2000|(?:19|20)(?:0[48]|[2468][048]|[13579][26]))-02-29)"
 )
@@ -290,12 +291,14 @@ def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None
     if len(notations) > 1 or not (notation := notations.pop()):
         return None
     gap, seconds, zone = notation
+    is_limited = "[ns" in str(dtype) or (gap and not seconds)  # pandas 2 parses the latter as ns
+    day = _DAY if is_limited else _DAY.replace(_CENTURY, "[1-9][0-9]")
     if not gap:
-        return _DAY, "%Y-%m-%d"
+        return day, "%Y-%m-%d"
     if zone and str(dtype.tz) != "UTC":
         return None
     fraction = "[0-9]{1,9}" if "[ns" in str(dtype) else "[0-9]{1,6}0{0,3}"
-    cell = f"{_DAY}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]"
+    cell = f"{day}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]"
     cell += f":[0-5][0-9](?:[.]{fraction})?" * bool(seconds) + f"(?:{UTC})" * bool(zone)
     return cell, f"%Y-%m-%d{gap}%H:%M" + ":%S" * bool(seconds)
 

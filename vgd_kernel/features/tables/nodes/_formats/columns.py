@@ -161,6 +161,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             typed[column.name] = type_column(column, usual)
             (rule := typed[column.name].rule).is_settled = True
             rule.caveat = rule.caveat or borrowed_order(rule, examples)
+        if options.is_strict and not typed[column.name].rule.doubt:  # other files may resolve it
+            _require_type(column.name, typed[column.name], options)
         is_guessed = not (options.types.get(column.name) or options.keeps_types)
         if is_guessed and column.texts is not None and column.is_text:
             if not is_declared and (own := typed[column.name]).values.type == pa.float64():
@@ -215,6 +217,16 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if len(values := values - {""}) == 1:
             reading.guesses.setdefault(key, values.pop())
     return typed
+
+
+def _require_type(name: str, typed: TypedColumn, options: Options) -> None:
+    """Raise `TableError` if a column did not get the type that is set for it."""
+    forced, reason = options.types.get(name), typed.remark
+    if forced == "integer" and typed.rule.caveat and pa.types.is_floating(typed.values.type):
+        reason = "it has fractions or very large numbers"
+    if forced and reason:
+        text = f"column {quoted(name)} cannot be read as {forced}: {reason}."
+        raise TableError(f"{text} Fix the file, or change the column type.", field="types")
 
 
 def _plus_caveat(texts: Any, values: Any, *, is_declared: bool) -> str:

@@ -14,7 +14,7 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.options import DateOrder, Rule
-from vgd_kernel.features.tables.nodes._formats.script_reading import local_times
+from vgd_kernel.features.tables.nodes._formats.script_reading import has_full_year, local_times
 from vgd_kernel.features.tables.nodes._helpers.times import zone_of
 
 UTC = "Z|[+]00(?::?00)?"
@@ -87,7 +87,7 @@ def read_dates(
     Raises:
         MixedDatesError: No order fits all cells, or only some have a time zone.
     """
-    if plain := _plain_dates(texts):
+    if plain := _plain_dates(texts, is_forced=is_forced):
         return plain
     distinct = pc.unique(texts).drop_null()
     cells = pd.Series(distinct.to_pylist(), dtype=object)
@@ -132,10 +132,12 @@ def _is_closer(dates: pd.Series[Any], others: list[pd.Series[Any]]) -> bool:
     return bool(dates.max() - dates.min() < best.max() - best.min())
 
 
-def _plain_dates(texts: Any) -> tuple[Any, Rule] | None:
+def _plain_dates(texts: Any, *, is_forced: bool) -> tuple[Any, Rule] | None:
     """Fast path: parse a column of only ISO dates, or of ISO times that are local or in UTC."""
     first = str(texts.drop_null()[:1].to_pylist())[2:-2]
     pattern, zone = r"^[1-9]\d{3}-\d\d-\d\d", "UTC" if re.search(f":.*({UTC})$", first) else None
+    if is_forced and not zone:
+        pattern = r"^(?:[1-9]\d{3}|0[1-9]\d\d|00[1-9]\d|000[1-9])-\d\d-\d\d"
     if first[10:11] in ("T", " "):
         pattern += first[10] + r"\d\d:\d\d:[0-5]\d(\.\d{1,9})?" + f"({UTC})" * bool(zone)
     if not pc.all(pc.match_substring_regex(texts, pattern + "$")).as_py():
@@ -185,7 +187,8 @@ def _parse(
         formats.append(format)
         is_utc = format.endswith(("%z", "UTC", "GMT"))
         dates = pd.to_datetime(rest, format=format, errors="coerce", utc=is_utc)
-        dates = dates[dates.dt.year >= 1000]  # %Y takes a year of two digits, too
+        # %Y takes a year of two digits, too
+        dates = dates[has_full_year(rest, dates) if is_forced else dates.dt.year >= 1000]
         if len(dates):
             parts.append(dates if dates.dt.nanosecond.any() else dates.dt.as_unit("us"))
             rest = rest.drop(dates.index)

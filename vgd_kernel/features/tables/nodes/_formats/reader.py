@@ -80,8 +80,11 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                 options.progress(f"reading {source.label}")
                 parts += _sheets(source, options) or [(source, _read(source, options))]
             if parts[1:]:
-                return _reconcile(parts, options)
-            _check_floats(parts, options, options)
+                parts = _reconcile(parts, options)
+            else:
+                _check_floats(parts, options, options)
+            for source, part in parts if options.is_strict else ():
+                _refuse_ambiguous(source, part, options)
             return parts
     except (OSError, ValueError) as error:  # the second: a name with a NUL in it
         if not isinstance(error, OSError) and "null" not in str(error):
@@ -91,6 +94,15 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
         raise TableError(f"Could not read {name}: {reason}.") from None
     except MemoryError:
         raise TableError("The table does not fit in memory. Split the file.") from None
+
+
+def _refuse_ambiguous(source: Source, part: Reading, options: Options) -> None:
+    """Raise `TableError` if a column whose type is set stayed text because of its notation."""
+    for name, rule in part.rules.items():
+        if rule.doubt and (forced := options.types.get(name)):
+            setting = "decimal separator" if rule.doubt == "decimal" else "date order"
+            text = f"{source.label}: column {quoted(name)} cannot be read as {forced}"
+            raise TableError(f"{text}: it is ambiguous. Choose the {setting}.", field=rule.doubt)
 
 
 @contextmanager

@@ -197,6 +197,14 @@ def local_times(cells: pd.Series, moments: pd.Series) -> pd.Series:
     return local
 
 
+def has_full_year(cells: pd.Series, dates: pd.Series) -> pd.Series:
+    """Return which dates have a year of four digits; before 1000, only those without a zone."""
+    is_full: pd.Series = dates.dt.year >= 1000
+    if dates.dt.tz is None and (is_early := dates.dt.year.between(1, 999)).any():
+        is_full |= is_early & cells.str.match(r"0\d{3}\D|\d+\D\d+\D0\d{3}", na=False)
+    return is_full
+
+
 def as_dates(
     cells: pd.Series, formats: list[str], *, zone: str = "", rival: str = "", is_set: bool = False
 ) -> pd.Series:
@@ -210,7 +218,8 @@ def as_dates(
     dates = dates if dates.dt.nanosecond.any() else dates.dt.as_unit("us")
     for other in others:
         dates = dates.fillna(other)
-    require_cells(cells, (dates.dt.year >= 1000) & cells.str.contains(r"\d"), formats[0])
+    has_year = has_full_year(cells, dates) if is_set else dates.dt.year >= 1000
+    require_cells(cells, has_year & cells.str.contains(r"\d"), formats[0])
     if rival:
         other = pd.to_datetime(cells, format=rival, errors="coerce", utc=bool(zone))
         if other.count() == dates.count():

@@ -49,10 +49,16 @@ def plain(frame: pd.DataFrame) -> pd.DataFrame:
 
 def write_arrow(frame: pd.DataFrame, path: str | Path, format: str) -> None:
     """Write Parquet or Feather."""
-    from pyarrow import feather, parquet
+    from pyarrow import array, duration, feather, parquet
 
     write = parquet.write_table if format == "parquet" else feather.write_feather
-    write(to_arrow(plain(frame)), path)
+    table = to_arrow(plain(frame))
+    for at, field in enumerate(table.schema if format == "parquet" else ()):
+        cells = table[at].to_pylist() if str(field.type) == "month_day_nano_interval" else []
+        if cells and not any(x and (x.months or x.nanoseconds % 1000) for x in cells):
+            spans = [x and x.days * 86_400_000_000 + x.nanoseconds // 1000 for x in cells]
+            table = table.set_column(at, field.name, array(spans, duration("us")))
+    write(table, path)
 
 
 def duration_text(duration: datetime.timedelta) -> str:

@@ -194,11 +194,31 @@ def decimal_extreme(function: str, *columns: Any) -> Any:
     return pd.Series(picks[0] if len(cells) == 1 else picks, index=index, dtype=object)
 
 
+def widen_floats(values: Any, other: Any, by_row: bool = False) -> Any:
+    """Return float32 with the digits that it shows, to match it with decimals or text.
+
+    A cell whose binary value is in the other column keeps that: 1234567.125 shows as 1234567.1.
+    """
+    if values.dtype.kind != "f" or values.dtype.itemsize != 4 or other.dtype.kind not in "OU":
+        return values
+    ours = as_floats(values)
+    theirs = as_floats(other if is_arrow_decimal(other) else pd.to_numeric(other, errors="coerce"))
+    if by_row:
+        is_changed = (ours != theirs) & np.isclose(ours, theirs, rtol=1e-6, atol=0)
+    else:
+        is_changed = ~pd.Index(ours).isin(theirs)
+    distinct, places = np.unique(ours[is_changed].astype("float32"), return_inverse=True)
+    result = pd.Series(ours, values.index, copy=True)
+    result[is_changed] = distinct.astype(str).astype("float64")[places]
+    return result
+
+
 def compare_exactly(left: Any, sign: str, right: Any) -> Any:
     """Compare two columns as numbers, including the digits that a float cannot hold."""
     has_arrow = is_arrow_decimal(left) or is_arrow_decimal(right)
     if has_arrow and (result := arrow_math(left, sign, right)) is not None:
         return result
+    left, right = widen_floats(left, right, by_row=True), widen_floats(right, left, by_row=True)
     first, second = (
         as_floats(side if is_arrow_decimal(side) else pd.to_numeric(side, errors="coerce"))
         for side in (left, right)

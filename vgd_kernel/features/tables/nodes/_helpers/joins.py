@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal
+from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal, widen_floats
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_empty_text
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
 from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
@@ -77,6 +77,7 @@ def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
         return [each.dt.tz_convert(pair[0].dt.tz) for each in pair]
     if kinds == {"duration"}:
         return [each.astype("timedelta64[ns]") for each in pair]
+    pair = list(map(widen_floats, pair, pair[::-1]))
     if "text" in kinds:
         return [key_text(each, ignore) for each in pair]
     if kinds == {"number"} and {each.dtype.kind for each in pair} not in ({"i"}, {"u"}, {"f"}):
@@ -172,6 +173,7 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
     """Join like merge_asof() on the last key, where the others are equal; keep the row order."""
     *by, last = on
     points = [table[last].reset_index(drop=True) for table in (left, right)]
+    points = list(map(widen_floats, points, points[::-1]))
     for at, point in enumerate(points):
         if key_kind(point) == "duration":
             points[at] = point.astype("timedelta64[ns]")

@@ -195,6 +195,10 @@ class Translator:
         original = pl.col(texts.raw.meta.root_names()[0]).cast(pl.String)
         lost = result.exact.is_null() & (original.str.strip_chars(" ") != "")
         typical = result.exact % 1 != 0 if result.type.is_float() else result.exact.is_not_null()
+        if result.type.is_float():  # pandas warns of rounded cells
+            is_long = original.str.contains(r"[1-9](?:\D?[0-9]){14,}\D?[1-9]")
+            long = pl.when(is_long).then(original).str.replace(",", ".", literal=True)
+            lost |= long.ne_missing(long.cast(pl.Float64, strict=False).cast(pl.String))
 
         def judge(evidence: Evidence) -> list[str]:
             if evidence.counts["lost"]:
