@@ -1171,7 +1171,9 @@ async def test_a_redelivered_message_is_reported_as_a_copy(palette, tmp_path):
 @pytest.mark.asyncio
 async def test_timers_that_end_with_unsent_messages_are_reported(palette):
     code = "setTimeout(() => node.send(this.msg), 1e6); return msg"
-    async with palette.run([FUNCTION | {"func": code}]) as flow:
+    entries = [FUNCTION | {"func": code}, {"id": "idle", "type": "trigger", "wires": [["f"]]}]
+    async with palette.run(entries, persister=FilePersister(palette.folder / "state")) as flow:
         flow.run.custody.accept(lambda: flow.run.send("f", {}), lambda: None)
         await flow.until(lambda: flow.messages)
     assert any("stops with pending timers" in line for line in flow.log)
+    assert not any("TypeError" in line for line in flow.log)

@@ -16,6 +16,7 @@ TAKE = "if (flow.get('k')) return; flow.set('k', true);"
 FREE = "flow.set('k', false);"
 TIMER = f"setTimeout(() => {{ {FREE} }}, 9);"
 SLEEP = "await new Promise(r => setTimeout(r, 9));"
+END = {"wires": [[]]}
 REQUEST = {"type": "http request"}
 SWITCH = {"type": "switch", "property": "k", "propertyType": "flow", "rules": [{"t": "null"}]}
 
@@ -66,6 +67,8 @@ def restore(values, *chain, holding=()):
         (True, [TAKE, "setTimeout(() => node.send(msg), 9)", change("false")]),
         (True, [SWITCH, change("true"), REQUEST, change("false")]),
         (True, [SWITCH, change("true"), "setInterval(tick, 9)"]),
+        (True, [SWITCH, "setInterval(tick, 9)", change("true")]),
+        (True, [SWITCH | {"wires": [["n1", "n2"]]}, change("true") | END, "setInterval(tick, 9)"]),
     ],
 )
 def test_a_lock_is_left_out_and_data_stays(value, chain):
@@ -127,6 +130,8 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [{"func": TAKE + TIMER, "initialize": f"if (flow.get('k')) {TIMER}"}]),
         (True, [{"initialize": f"flow.set('lock', () => {{ flow.set('k', true); {TIMER} }})"}]),
         ([1], ["const r = pick(flow.get('k')); r.on = 1; setTimeout(() => { r.on = 0 }, 9)"]),
+        (True, [change("true") | END, REQUEST, FREE]),
+        (9, [SWITCH, "setInterval(tick, 9)", "flow.set('k', Date.now())"]),
         (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
         (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),
         (True, [TAKE, REQUEST, f"if (msg.statusCode > 299) {FREE}"]),

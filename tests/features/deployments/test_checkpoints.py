@@ -260,10 +260,16 @@ async def test_javascript_that_waits_gets_its_messages_again(worker, code):
     assert payloads() == [1, 2]
 
 
-async def test_a_timer_that_cannot_send_does_not_repeat_its_input(worker):
-    code = """flow.set('n', (flow.get('n') ?? 0) + 1);
-      setTimeout(() => node.status({}), 3600000);
-      return {payload: [msg.payload, flow.get('n')]}"""
+@pytest.mark.parametrize(
+    "end",
+    [
+        "const clear = () => node.status({}); setTimeout(() => clear(), 1e6); return msg",
+        "node.send(msg); setTimeout(function () { node.status({}) }, 1e6)",
+    ],
+)
+async def test_a_timer_that_cannot_send_does_not_repeat_its_input(worker, end):
+    code = f"""flow.set('n', (flow.get('n') ?? 0) + 1);
+      msg.payload = [msg.payload, flow.get('n')]; {end}"""
     await worker.deploy(chain(("function", {"func": code})))
     await worker.send("a", "b")
     await worker.restart(crash=False)

@@ -243,6 +243,10 @@ class _Flow:
         tested = {place for each in upstream for place in self._codes[each].reads}
         earlier = [write for each in upstream for write in self._codes[each].writes]
         later = [write for each in downstream for write in self._codes[each].writes]
+        wired = reachable([id, *upstream], self._receivers.__getitem__)
+        beside = [w for each in wired if each != id for w in self._codes[each].writes]
+        others = self._codes.keys() - {id, *downstream}
+        markers = [w for each in others for w in self._codes[each].writes if _may_mark(w)]
         locks, suspects = list[Lock](), list[Write]()
         for wait in start.waits:
             locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
@@ -257,7 +261,8 @@ class _Flow:
             guards = _tests(wait) | tested
             if not wait.is_endless:
                 guards = {p for p in _tests(wait) if len(_related(self.writes, [p])) > 1}
-            suspects += _related(before, guards.union(write.place for write in own + later))
+            suspects += _related(before + markers, {write.place for write in own + later})
+            suspects += _related(before + beside if wait.is_endless else before, guards)
             suspects += _related(own + [w for w in later if w.value.constant], _tests(wait))
         if code.waits:
             suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
@@ -283,6 +288,13 @@ class _Flow:
                     yield from _released(take, releases)
                 elif wait.is_endless and taker != id and take.value.constant is True:
                     yield from () if _tests(wait) else [Lock(take, True)]
+        for gate in self._senders[id] if wait.is_endless and not wait.branches else ():
+            siblings = (to for port in self._nodes[gate].wires if id in port for to in port)
+            for each in self._codes.keys() & {*siblings, *self._certain_receivers(id)}:
+                flags = _related(self._codes[each].writes, self._codes[gate].reads)
+                yield from (
+                    Lock(w, True) for w in flags if w.value.constant is True and not w.branches
+                )
 
     def _tested_writes(self, id: str) -> list[Write]:
         """Return a node's writes that follow a test of their value, in it or directly before it."""
@@ -312,6 +324,10 @@ class _Flow:
 
 def _tests(wait: Wait | Write) -> set[Place]:
     return {place for branch in wait.branches for place in branch.reads}
+
+
+def _may_mark(write: Write) -> bool:
+    return write.value.constant is not COMPUTED or bool(write.value.step)
 
 
 def _related(writes: Iterable[Write], places: Collection[Place]) -> list[Write]:

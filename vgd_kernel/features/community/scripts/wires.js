@@ -411,7 +411,7 @@ function interceptNodes({ prototype }, { log, util }) {
     close(removed) {
       const wired = this[WIRED];
       if (!wired) return close.call(this, removed);
-      if (watching.isDurable && core.isDue(this) && /\bnode\.send\b/.test(this.func))
+      if (watching.isDurable && /\bnode\.send\b/.test(this.func) && core.isDue(this))
         this.warn('It stops with pending timers. As in Node-RED, what they would send is lost.');
       wired.isRemote = true; // what is on its way goes to the node's successor
       wiredNodes.delete(this.id);

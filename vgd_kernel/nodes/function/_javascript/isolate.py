@@ -592,13 +592,13 @@ class JavaScriptFunction:
             case "k" | "j" | "C":
                 self._links.ask(kind, *rest)
 
-    def _start_timer(self, id: int, delay_ms: float, repeat: bool) -> None:
+    def _start_timer(self, id: int, delay_ms: float, repeat: bool, may_send: bool) -> None:
         if delay_ms >= 2**31:
             text = "A timer above 24.8 days waits here, but fires at once in Node-RED's runtime."
             self._ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
-        if self._work is not None and self._has_late_results and not repeat:
+        if self._work is not None and self._has_late_results and may_send and not repeat:
             self._awaited[f"t{id}"] = self._work.retain()
 
     def _fire(self, id: int, repeat: bool) -> None:

@@ -5,6 +5,11 @@ function delayOf(value) {
   const delay = Number(value);
   return delay >= 1 && delay < Infinity ? delay : 1;
 }
+// A callback that only sets a status, logs or uses a context is no part of a message's result.
+const QUIET_CALL =
+  /\b(?:node\.(?:status|log|warn)|(?:context|flow|global)\.[gs]et|Date\.now|if|function[\s\w]*)\s*\(/g;
+const maySend = call =>
+  /[\w$)\].]\s*\(|\bnode\b|\[native code\]/.test(String(call).replace(QUIET_CALL, ';'));
 function timer(self, call, delay, args, repeat) {
   const id = ++timers,
     func = call,
@@ -22,7 +27,7 @@ function timer(self, call, delay, args, repeat) {
     };
   const begin = () => {
     calls.set(id, entry);
-    self.op('t', id, delay, repeat);
+    self.op('t', id, delay, repeat, maySend(call));
   };
   begin();
   return new Timeout(id, begin);
