@@ -1177,3 +1177,30 @@ async def test_timers_that_end_with_unsent_messages_are_reported(palette):
         await flow.until(lambda: flow.messages)
     assert any("stops with pending timers" in line for line in flow.log)
     assert not any("TypeError" in line for line in flow.log)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("receiver", ["out", "g"])
+async def test_a_delayed_message_gets_later_changes(palette, tmp_path, receiver):
+    code = """const old = flow.get('pending');
+      if (old) { old.payload = {canceled: true}; delete old.topic }
+      flow.set('pending', msg);
+      v8.setFlagsFromString('--expose-gc');
+      setTimeout(() => { vm.runInNewContext('gc')(); node.warn('collected') }, 1);
+      return msg"""
+    libs = [{"var": name, "module": name} for name in ("v8", "vm")]
+    delay = {"type": "delay", "pauseType": "delay", "timeout": "1", "timeoutUnits": "hours"}
+    entries = [
+        FUNCTION | {"func": code, "libs": libs, "wires": [["wait"]]},
+        delay | {"id": "wait", "wires": [[receiver]]},
+        FUNCTION | {"id": "g", "func": "return msg"},
+    ]
+    async with palette.run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        for n in (1, 2):
+            flow.run.send("f", {"payload": n, "topic": "a"})
+            await until(lambda n=n: flow.statuses.get("wait") == str(n))
+            await until(lambda n=n: flow.log.count("collected") == n)
+        flow.run.send("wait", {"flush": True})
+        await flow.idle()
+        results = [(msg["payload"], msg.get("topic")) for msg in flow.messages]
+        assert results == [({"canceled": True}, None), (2, "a")]

@@ -188,10 +188,16 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
 def _changing_copies(plan: Plan, nodes: Collection[NodePlan]) -> Iterator[NodePlan]:
     """Yield the last nodes that change a message, if a function keeps and returns that message."""
     senders, python = _senders(plan), {node.id for node in nodes}
+    replacing = {
+        id
+        for id, each in plan.nodes.items()
+        if each.builtin_type == "function"
+        and not _RETURNS_MESSAGE.search(str(each.entry.get("func")))
+    }
     for node in nodes:
         is_last = python.issuperset(node.wires[0][:1] if node.wires else ())
         changes = node.builtin_type in ("exec", "file in", "http request", "mqtt out")
-        before = _reach(senders, {node.id}) if changes and is_last else set()
+        before = _reach(senders, {node.id}, without=replacing) if changes and is_last else set()
         codes = [str(plan.nodes[id].entry.get("func")) for id in before]
         if any(_KEEPS_MESSAGE.search(code) and _RETURNS_MESSAGE.search(code) for code in codes):
             yield node

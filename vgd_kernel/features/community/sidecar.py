@@ -39,7 +39,7 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, Wat
 from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.js.kinds import overwrite
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.node import Node, Receive
 from vgd_kernel.model.python.code_analysis import quoted_paths
@@ -180,13 +180,15 @@ class NodeRedSidecar:
 
     def refresh(self, holder: str, msgs: Iterable[Message]) -> None:
         """Update the copies in some messages, in place, from their originals in Node.js."""
-        held = [m for m in msgs if any(isinstance(v, (dict, list, bytes)) for v in m.values())]
+        held = list(msgs)
         if not held or self._contexts is None or not self._deployed.is_set():
             return
         first_copies: dict[int, Any] = {}  # several messages may have the same object
         for msg, changes in zip(held, self._contexts.changes(holder, held), strict=False):
             for key, value in changes:
-                msg[key] = first_copies.setdefault(id(value), overwrite(msg[key], value))
+                msg[key] = first_copies.setdefault(id(value), overwrite(msg.get(key), value))
+                if value is UNDEFINED:
+                    del msg[key]
 
     def _on_idle(self, is_idle: bool) -> None:
         if not (answer := self._idle_answers.popleft()).done():

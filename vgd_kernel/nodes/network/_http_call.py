@@ -14,7 +14,7 @@ from urllib.parse import quote, urlsplit
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
-from vgd_kernel.model.js.kinds import BigInt
+from vgd_kernel.model.js.kinds import ArrayValue, BigInt
 from vgd_kernel.model.js.text import decode_component
 from vgd_kernel.model.js.values import in_order, is_number, number_text, to_json_text, to_text
 from vgd_kernel.model.values.well_formed import to_utf8
@@ -84,6 +84,8 @@ def query_string(values: Any) -> str:
     """
     if not isinstance(values, (Mapping, list, bytes, bytearray)):
         return ""
+    if isinstance(values, ArrayValue):
+        values = values.properties()
     pairs = in_order(values).items() if isinstance(values, Mapping) else enumerate(values)
     return "&".join(
         f"{_component(str(key))}={_component(_plain(item))}"

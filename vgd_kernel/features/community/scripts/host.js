@@ -309,7 +309,9 @@ border.listen({
   awaitLateWork: require('./late-work').watch,
   markAll: blame.markAll,
   recall: answering(contexts.recall),
-  refresh: answering((id, msgs) => msgs.map(msg => originals.changes(msg, id))),
+  refresh: answering((id, msgs) =>
+    msgs.map(msg => originals.changes(msg, id, wires.nodeOf(id)?.type))
+  ),
   remove: contexts.remove,
   watch: wires.watch,
   respond: web.respond

@@ -6,7 +6,10 @@ const { clone } = require('./core');
 
 /** Many messages never come back, so the oldest are forgotten. */
 const MAX_BYTES = 32 * 2 ** 20;
-const ENTRY_BYTES = 1024;
+const [ENTRY_BYTES, REQUEST_BYTES] = [1024, 8192];
+
+/** The nodes that send the very message that they hold. */
+const HOLDERS = new Set(['batch', 'delay', 'sort']);
 
 const away = new Map(); // by message ID, which clones and the parts of a sequence share
 let bytes = 0;
@@ -16,17 +19,21 @@ const dataOf = msg => ({ ...msg, req: undefined, res: undefined });
 const objectsOf = msg =>
   Object.entries(dataOf(msg)).filter(([, value]) => typeof value === 'object' && value);
 
+const partsOf = msg => objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
+
+const changedKeys = (now, sent) =>
+  Object.keys({ ...now, ...sent }).filter(key => !Object.is(now[key], sent[key]));
+
 /** The routes name the nodes that in Node-RED get its objects, clones of them, or the message. */
 function remember(msg, routes) {
   const { receivers, ofClones } = routes;
-  const parts = objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
+  const parts = partsOf(msg);
   const sent = dataOf(msg);
   const clones = ofClones.length > receivers.length && parts.length ? clone(sent) : undefined;
-  let size = parts.reduce((sum, part) => sum + part.size, ENTRY_BYTES);
+  let size = parts.reduce((sum, part) => sum + part.size, msg.req ? REQUEST_BYTES : ENTRY_BYTES);
   for (const value of Object.values(sent)) size += typeof value === 'string' ? value.length : 0;
   if (!away.has(msg._msgid)) away.set(msg._msgid, new Set());
-  const original = new WeakRef(msg);
-  away.get(msg._msgid).add({ original, sent, clones, parts, ...routes, size });
+  away.get(msg._msgid).add({ original: msg, sent, clones, parts, ...routes, size });
   bytes += size;
   for (const [id, entries] of away) {
     if (bytes <= MAX_BYTES) break;
@@ -65,9 +72,9 @@ function restore(msg, receiver) {
   away.get(msg._msgid).delete(entry);
   if (!away.get(msg._msgid).size) away.delete(msg._msgid);
   const [now, { sent }] = [dataOf(msg), entry];
-  const changed = Object.keys({ ...now, ...sent }).filter(key => !Object.is(now[key], sent[key]));
+  const changed = changedKeys(now, sent);
   const route = changed.length ? entry.inPlace : entry.receivers;
-  const original = route.includes(receiver) && entry.original.deref();
+  const original = route.includes(receiver) && entry.original;
   if (!original) return msg;
   for (const key of changed)
     if (Object.hasOwn(now, key)) original[key] = now[key];
@@ -75,14 +82,23 @@ function restore(msg, receiver) {
   return original;
 }
 
-/** Return, by property, the objects of which a Python node has copies. */
-function changes(msg, holder) {
+/** Return the current properties of a message that Python has a copy of; deleted ones are undefined. */
+function changes(msg, holder, type) {
   const { entry, parts } = find(msg, holder) ?? {};
   if (!entry) return [];
   away.get(msg._msgid).delete(entry);
   away.get(msg._msgid).add(entry); // an equal message gets the next one
   for (const part of parts) part.latest = digestOf(part.value).digest;
-  return parts.map(({ key, value }) => [key, value]);
+  const current = new Map(parts.map(({ key, value }) => [key, value]));
+  if (HOLDERS.has(type) && entry.inPlace.includes(holder)) {
+    const now = dataOf(entry.original);
+    for (const key of changedKeys(now, entry.sent)) {
+      current.set(key, now[key]);
+      entry.parts = [...entry.parts.filter(p => p.key !== key), ...partsOf({ [key]: now[key] })];
+    }
+    entry.sent = now;
+  }
+  return [...current];
 }
 
 module.exports = { changes, remember, restore };
