@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
-from vgd_kernel.features.sql.results import plain
+from vgd_kernel.features.sql.results import WIDER_TYPES, plain
 from vgd_kernel.features.sql.statements import Script, scalar
 from vgd_kernel.features.tables.nodes._frames import to_eager
 from vgd_kernel.features.tables.stored_times import fits_float
@@ -41,8 +41,6 @@ DROPS_NESTED_ZONE = (
     'Column "{}" has nested times, whose time zone DuckDB does not keep, so a time may fall on '
     "another day. Convert them to text first, or give them a column of their own."
 )
-WIDER_TYPES = "These columns have a wider type than their source: "
-"""The start of a notice that is passed with the warnings, but logged as information."""
 
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
@@ -59,6 +57,7 @@ class Incoming(NamedTuple):
         uneven: For DuckDB, the JSON of the columns whose objects have different keys.
         losses: Warnings about nanoseconds, and about nested types that JSON does not have; also
             the notice of `WIDER_TYPES`.
+        source_types: Maps column names to Arrow types; empty for rows, which declare none.
     """
 
     name: str
@@ -69,6 +68,7 @@ class Incoming(NamedTuple):
     mentions: Collection[str] = ()
     uneven: Mapping[str, list[str | None]] = {}
     losses: Sequence[str] = ()
+    source_types: Mapping[str, str] = {}
 
     def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
@@ -196,6 +196,10 @@ def with_stable_types(database: Database, messages: list[Bound]) -> Database:
     zones = {zone for each in messages for table in each.tables for zone in table.zones}
     if len(zones) == 1:
         database = replace(database, zone=zones.pop())
+    if pairs := [
+        x for each in messages for table in each.tables for x in table.source_types.items()
+    ]:
+        database = replace(database, source_types=tuple(pairs))
     types = (type for each in messages for table in each.tables for type in table.columns.values())
     has_decimals = any(type.startswith("DECIMAL") for type in types)
     return replace(database, exact_decimals=True) if has_decimals else database
@@ -208,9 +212,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         arrays = _arrays(value, dialect)
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
-        losses = [*_lost_nanoseconds(arrays, dialect)]
-        if dialect != "sqlite" and not isinstance(value, list):  # rows declare no types
-            losses += _widened(arrays, columns, dialect)
+        own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
+        losses = [*_lost_nanoseconds(arrays, dialect), *_widened(own, columns, dialect)]
         if dialect == "duckdb":
             nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
@@ -221,7 +224,7 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
             data = pyarrow.table(arrays)
             zoned = (field.name for field in data.schema if _NESTED_ZONE.search(str(field.type)))
             losses += map(DROPS_NESTED_ZONE.format, zoned)
-            return Incoming(name, columns, data, is_optional, zones, (), uneven, losses)
+            return Incoming(name, columns, data, is_optional, zones, (), uneven, losses, own)
         cells = [
             (type == "JSON" and _as_json_cells(_objects(value, column)))
             or _cells(column, arrays[column], type, dialect)
@@ -232,15 +235,17 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
             raise
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
     losses += [text for x, array in arrays.items() for text in json_losses(x, array)]
-    return Incoming(name, columns, [*zip(*cells, strict=True)], is_optional, zones, losses=losses)
+    rows = [*zip(*cells, strict=True)]
+    return Incoming(name, columns, rows, is_optional, zones, losses=losses, source_types=own)
 
 
-def _widened(arrays: Mapping[str, Any], types: Mapping[str, str], dialect: str) -> Iterable[str]:
+def _widened(own: Mapping[str, str], types: Mapping[str, str], dialect: str) -> Iterable[str]:
     """Yield the notice about the columns that a new stored table would give a wider type."""
     narrow = r"decimal\d+\(" + "(?!3[89]|[4-7][0-9])" * (dialect != "postgresql")
-    narrow += "|u?int(8|16|32)|float" * (dialect != "duckdb")
-    if names := [f'"{x}" ({types[x]})' for x in arrays if re.match(narrow, str(arrays[x].type))]:
-        yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, create the table, then append."
+    narrow += "|uint|int(8|16|32)|float|extension<arrow.uuid" * (dialect != "duckdb")
+    if names := [f'"{x}" ({types[x]})' for x in own if re.match(narrow, own[x])]:
+        advice = "use DuckDB and " * (dialect == "sqlite") + "create the table, then append"
+        yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}."
 
 
 def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:

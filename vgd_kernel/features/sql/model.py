@@ -61,6 +61,7 @@ class Database:
         table: Each payload is written to this table, and no script runs.
         exact_decimals: A DataFrame has `Decimal` objects even where floats show the same digits.
         zone: The time zone for the zoned columns of a DataFrame, if not the engine's.
+        source_types: The names and Arrow types of the incoming columns.
     """
 
     engine: Engine = "sqlite"
@@ -82,6 +83,7 @@ class Database:
     if_exists: IfExists = "append"
     exact_decimals: bool = False
     zone: str = ""
+    source_types: tuple[tuple[str, str], ...] = ()
     is_resumed: bool = False
 
     @property

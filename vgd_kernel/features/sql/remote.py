@@ -26,7 +26,6 @@ from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
     SETS_ZONE,
     WIDEN,
-    WIDER_TYPES,
     Incoming,
     as_json,
     clock_duration,
@@ -42,7 +41,7 @@ from vgd_kernel.features.sql.postgres_parameters import (
     takes_json,
     with_intervals,
 )
-from vgd_kernel.features.sql.results import ARRAY_OF, Fetched
+from vgd_kernel.features.sql.results import ARRAY_OF, WIDER_TYPES, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
 from vgd_kernel.features.sql.times import time_warnings
 from vgd_kernel.features.tables.stored_times import fits_float

@@ -22,6 +22,12 @@ from vgd_kernel.features.tables.stored_times import fits_float
 
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
+WIDER_TYPES = "These columns have a wider type than their source: "
+"""The start of a notice that is passed with the warnings, but logged as information."""
+
+_UNCOMPARED = re.compile(r"int64|double|null|timestamp|duration|.*(string|binary|interval|<.*:)")
+"""Arrow types that every engine keeps, or whose changes have their own warnings."""
+
 RETURNED_AS = " is returned as "
 NANOSECONDS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 
@@ -153,6 +159,26 @@ class Fetched:
         cells[: len(self.declared)] = map(_typed_if_empty, cells, self.declared, repeat(database))
         return cells
 
+    def _changed_types(self, shaped: Any, database: Database, warned: str) -> Iterator[str]:
+        """Yield the notice about columns that lose their incoming or declared type."""
+        names, has_floats = list[str](), False
+        for at, name in enumerate(_distinct(self.columns)):
+            fetched = "" if isinstance(self.rows, list) else str(self.rows.field(at).type)
+            own = (fetched or "".join(self.declared[at : at + 1])).lower()
+            has_places = re.match(r"(decimal|numeric).*, ?[1-9]", own)  # unlike sums of integers
+            sources = [kind for column, kind in database.source_types if column == name]
+            sources = sources or [own] * bool(has_places)
+            if not sources or any(map(_UNCOMPARED.match, sources)) or f'"{name}"' in warned:
+                continue
+            column = shaped[at if database.output == "arrow" else name]
+            kind, sources = _type_of(column, fetched), list(map(_type_name, sources))
+            if kind not in ("null", *sources):
+                names.append(f'"{name}" (was {sources[0]})')
+                has_floats |= bool(has_places) and kind == "float64"
+        if names:
+            advice = _USE_EXACT if has_floats else "convert them in a Python node."
+            yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}"
+
     def result(self, database: Database) -> Result:
         """Return it in the shape that the node asks for."""
         is_cut = len(self.rows) > database.max_rows
@@ -193,8 +219,30 @@ class Fetched:
                 warnings.append(f'Column "{name}"{RETURNED_AS}{text}')
             elif type in _CHANGES:
                 warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
+        if database.output != "rows":
+            warnings += self._changed_types(shaped, database, "".join(warnings))
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
+
+
+def _type_name(kind: Any) -> str:
+    """Return one spelling for a type of Arrow, pandas or SQL."""
+    name = re.sub(r"\[.*|128| real| |extension<arrow\.|>", "", str(kind).lower())
+    aliases = {"float": "float32", "double": "float64", "boolean": "bool"}
+    return aliases.get(name, name.replace("numeric", "decimal"))
+
+
+def _type_of(column: Any, fetched: str) -> str:
+    """Return the type that a result's column is written with; objects keep a fetched Arrow type."""
+    import pyarrow
+
+    kind = _type_name(column.dtype if hasattr(column, "dtype") else column.type)
+    if kind != "object" or fetched:
+        return _type_name(fetched) if kind == "object" else kind
+    first = next((cell for cell in column if cell is not None), None)
+    if type(first) is Decimal:
+        return f"decimal(38,{str(first.as_tuple().exponent).lstrip('-')})"
+    return _type_name(pyarrow.infer_type([first]))
 
 
 def _shape(kind: Any) -> Any:

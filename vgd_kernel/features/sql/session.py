@@ -18,13 +18,12 @@ from vgd_kernel.features.sql.incoming import (
     NO_NANOSECONDS,
     SETS_ZONE,
     SHARED_KEYS,
-    WIDER_TYPES,
     Bound,
     Incoming,
     quoted,
 )
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
-from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.results import WIDER_TYPES, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.python.libraries import import_failure

@@ -405,3 +405,92 @@ def test_a_number_does_not_replace_the_partition_of_a_similar_code(names, key):
     with pytest.raises(TableError, match="may or may not be the new"):
         write_partitions([frame], "lake", style, LocalPublishing(), Options())
     assert sorted(Path("lake").rglob("*")) == before
+
+
+def source(**columns):
+    parquet.write_table(pa.table(columns), "in.parquet")
+    return Flow().read_table("in.parquet")
+
+
+def test_a_partition_key_of_midnights_stays_a_timestamp():
+    frame, style = (
+        pd.DataFrame({"k": [pd.Timestamp("2024-01-01")], "n": 1}),
+        Style(partition_by=("k",)),
+    )
+    write_partitions([frame], "lake", style, LocalPublishing(), Options())
+    assert outcome(Flow().read_table("lake"))[0]["k"].type == pa.timestamp("us")
+    frame["k"] = frame["k"].dt.tz_localize("UTC")
+    written = write_partitions([frame], "zoned", style, LocalPublishing(), Options())
+    assert "as timestamps with a time zone" in str(written)
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+def test_sql_names_exactly_the_columns_whose_type_changes(engine):
+    kinds = pa.int32(), pa.int64(), pa.uint64(), pa.float32(), pa.decimal128(12, 2), pa.date32()
+    columns = {f"c{at}": pa.array([1, None], kind) for at, kind in enumerate(kinds)}
+    columns |= {"id": pa.array([bytes(16), None], pa.uuid()), "ok": pa.array([True, None])}
+    node = source(**columns).sql("SELECT * FROM payload", engine=engine, output="dataframe")
+    result, log = outcome(node)
+    for name, cells in columns.items():
+        assert log.count(f'"{name}"') == (result[name].type != cells.type), name
+
+
+def test_sqlite_names_the_types_that_it_cannot_store():
+    node = source(id=pa.array([bytes(16)], pa.uuid()), n=pa.array([1], "i4"))
+    with node.sql(table="t", file="out.db").flow.run() as run:
+        assert run.wait(60)
+    assert any('"id" (TEXT), "n" (BIGINT)' in line.text for line in run.logs())
+
+
+@pytest.mark.parametrize("is_exact", [False, True])
+def test_sql_names_decimals_that_become_floats(is_exact):
+    options = {"engine": "duckdb", "output": "dataframe", "exact_decimals": is_exact}
+    _, log = outcome(Flow().inject(once=True).sql("SELECT 1.25::DECIMAL(12,2) p", **options))
+    assert ('"p" (was decimal(12,2)). For exact types, turn on Exact' in log) != is_exact
+
+
+def test_long_integers_and_intervals_are_named():
+    assert '"h" has integers' in outcome(source(h=pa.array([2**63], "u8")), "out.xlsx")[1]
+    Path("in.jsonl").write_text(f'{{"h": {2**63}}}\n')
+    assert '"h" has very large' in outcome(Flow().read_table("in.jsonl", keep_types=True))[1]
+    with pytest.importorskip("duckdb").connect() as database:
+        database.sql("COPY (SELECT INTERVAL 2 HOURS span) TO 'in.parquet'")
+    assert '"span" is INTERVAL' in outcome(Flow().read_table("in.parquet"))[1]
+
+
+@pytest.mark.parametrize("other", [17, None])
+def test_unsigned_integers_are_divided_exactly(other, is_streamed):
+    cells = [other, 17776805813723356275]
+    node = source(h=pa.array(cells, "u8")).add_column("r", "h % 16 - 9")
+    result, log = outcome(node.add_column("q", "h // 1000"))
+    assert result["r"].to_pylist() == [x and x % 16 - 9 for x in cells]
+    assert result["q"].to_pylist() == [x and x // 1000 for x in cells]
+    assert "rounded" not in log
+
+
+def test_nanoseconds_beside_a_far_date_stay_text():
+    cells = ["2024-01-01 10:00:00.123456789", "9999-12-31 00:00:00"]
+    Path("in.csv").write_text("id,t\n1,{}\n2,{}\n".format(*cells))
+    result, log = outcome(Flow().read_table("in.csv"))
+    assert result["t"].to_pylist() == cells
+    assert '"t" was read as text' in log
+
+
+def test_floats_padded_with_zeros_are_streamed(is_streamed):
+    Path("in.csv").write_text("id,x\n" + "".join(f"{n},{n / 4:.18f}\n" for n in range(999)))
+    result, log = outcome(Flow().read_table("in.csv"))
+    assert (result["x"].to_pylist(), log) == ([n / 4 for n in range(999)], "")
+
+
+def test_a_join_of_uuids_and_text_is_not_called_as_of(is_streamed):
+    ids = source(id=pa.array([bytes(16)], pa.uuid()))
+    parquet.write_table(pa.table({"id": ["00000000-0000-0000-0000-000000000000"]}), "b.parquet")
+    result, log = outcome(ids.join_tables(ids.flow.read_table("b.parquet"), on="id", how="inner"))
+    assert (len(result), "as-of" in log) == (1, False)
+
+
+def test_is_not_true_names_its_equivalent():
+    with pytest.raises(Exception, match="ok != true"):
+        outcome(source(ok=[True]).filter_rows("ok is not true"))
+    result, _ = outcome(source(ok=[True, False, None]).filter_rows("ok != true"))
+    assert result["ok"].to_pylist() == [False, None]

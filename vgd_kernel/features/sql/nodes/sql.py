@@ -22,7 +22,7 @@ from pydantic import Field
 
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
-from vgd_kernel.features.sql.incoming import WIDER_TYPES, is_table
+from vgd_kernel.features.sql.incoming import is_table
 from vgd_kernel.features.sql.losses import losses
 from vgd_kernel.features.sql.model import (
     Arguments,
@@ -40,7 +40,7 @@ from vgd_kernel.features.sql.model import (
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
 from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
-from vgd_kernel.features.sql.results import RETURNED_AS
+from vgd_kernel.features.sql.results import RETURNED_AS, WIDER_TYPES
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
     Context,

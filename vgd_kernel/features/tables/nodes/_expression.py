@@ -36,7 +36,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import call, is_empt
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
 from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
+from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
@@ -258,6 +258,8 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
     if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
         code = f"decimal_remainder({scope.decimals(left)}, {scope.decimals(right)})"
         return Value(code, "number", is_decimal=True)
+    if sign in ("//", "%") and (exact := unsigned_division(scope, left, sign, right)):
+        return exact
     return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
 
 

@@ -216,6 +216,9 @@ class _Parser:
         left = self._sum()
         if self._take("is"):
             is_negated = self._take("not")
+            if self._is_next("true", "false"):
+                test, truth = "!=" if is_negated else "=", self._next.text.lower()
+                raise self._unexpected(f"Use {test} instead, as in: ok {test} {truth}.")
             self._expect("null", "price is not null")
             return _joined("not", _joined("null", left)) if is_negated else _joined("null", left)
         if self._take("not"):

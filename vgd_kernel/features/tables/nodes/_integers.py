@@ -68,6 +68,21 @@ def operand(scope: Scope, value: Value, *, keeps_arrow: bool = False) -> Value:
     return Value(code, "number", is_single=number.is_single, is_whole=is_whole, span=number.span)
 
 
+def unsigned_division(scope: Scope, left: Value, sign: str, right: Value) -> Value | None:
+    """Return the exact // or % of uint64 by a constant that makes it fit int64; else None."""
+    frame, divisor = scope.table.frame, right.constant
+    if frame is None or type(divisor) is not int or not (sign == "//") < divisor <= LARGEST:
+        return None
+    if left.kind != "number" or left.is_single or left.is_whole is not None:
+        return None
+    dtype = str(getattr(_cells(scope.table, left.code), "dtype", ""))
+    if not dtype.lower().startswith("uint64"):
+        return None
+    own, signed = ("uint64", "int64") if dtype == "uint64" else ("UInt64", "Int64")
+    code = f'({left.within()}.astype("{own}") {sign} {divisor}).astype("{signed}")'
+    return Value(code, "number", is_whole=True)
+
+
 def bound_of(scope: Scope, number: Value) -> int:
     """Return an upper bound of an integer operand's absolute values."""
     return magnitude(_cells(scope.table, number.code)) if number.bound is None else number.bound

@@ -47,10 +47,13 @@ def float_pattern(
 
     They have at most 17 digits, and 15 from 1e13 on: the reader checks whether longer ones fit.
     From ``10 ** short_from`` on they have at most 15 too, and with 0 all do.
+    Cells that are padded with zeros may be longer.
     """
 
-    def fraction(most: int, zeros: str = "") -> str:
+    def fraction(most: int, exact: int, zeros: str = "") -> str:
         if isinstance(style, int):
+            if has_zeros and style - 1 > most:
+                return f"[.][0-9]{{{exact}}}" + "0" * (style - 1 - exact)
             digits = f"[0-9]{{{style - 1}}}" if has_zeros else f"[0-9]{{{max(style - 2, 0)}}}[1-9]"
             return f"[.]{digits}" if style - 1 <= most else r"[^\s\S]"
         digits = f"{zeros}[0-9]{{0,{most - 1}}}[{'1' if style else '0'}-9]"
@@ -58,11 +61,12 @@ def float_pattern(
 
     places = [(14 if more >= short_from else 16) - more for more in range(13)]
     forms = [
-        f"0{fraction(17 if short_from else 15, '0*')}",
-        *(f"[1-9][0-9]{{{more}}}{fraction(most)}" for more, most in enumerate(places)),
+        f"0{fraction(17 if short_from else 15, 15, '0*')}",
+        *(f"[1-9][0-9]{{{more}}}{fraction(most, 14 - more)}" for more, most in enumerate(places)),
         *(() if style else ["[1-9][0-9]{13,14}(?:[.]0)?"]),
         f"[1-9](?:[.][0-9]{{1,{places[0]}}})?[eE](?:-[0-9]{{1,2}}|[+]?0?[0-9]|[+]?1[0-2])",
         "[1-9](?:[.][0-9]{1,14})?[eE][+]?[0-9]{2}",
+        *["(?:0|[1-9][0-9]{0,12})[.][0-9]+000"] * (short_from == 13),  # `learn` checks these
         "inf|Infinity",
     ]
     return "|".join((f"-?(?:{'|'.join(forms)})".replace(".", decimal), *NOT_A_NUMBER))

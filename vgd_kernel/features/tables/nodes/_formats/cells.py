@@ -33,6 +33,7 @@ class Column:
         objects: The original cells, if they are nested, mixed, or must be preserved as text.
         has_times: Some of its strings were times of day.
         times: The cells as times of day, if it has nothing else.
+        has_long_integers: Its numbers are among the strings, because one has too many digits.
     """
 
     name: str
@@ -42,6 +43,7 @@ class Column:
     is_text: bool = True
     has_times: bool = False
     times: Any = None
+    has_long_integers: bool = False
 
 
 @dataclass(slots=True)
@@ -88,7 +90,7 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
         try:
             column.values = _array([cell if type(cell) in own else None for cell in cells])
         except (OverflowError, pa.ArrowInvalid):  # too many digits for a number
-            own = set()
+            column.has_long_integers, own = int in own, set()
     if counts.keys() - own - {type(None)} or not kinds:
         if counts.keys() == {str}:
             texts = [cell or None for cell in cells]

@@ -196,6 +196,11 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 f"The times of day in column {quoted(column.name)} were read as "
                 f"{rule.kind}{'s' * (rule.kind != 'text')}.{advice}"
             )
+        if column.has_long_integers and rule.kind == "text" and not options.types.get(column.name):
+            reading.notes.append(
+                f"Column {quoted(column.name)} has very large integers, so it was read as text. "
+                "For numbers, set its type to decimal(38,0)."
+            )
         is_open = is_guessed and column.name not in options.types and _DATE_NAME.search(column.name)
         if is_open and typed[column.name].rule.kind != "date" and _serial_days(column):
             reading.warnings.append(

@@ -194,6 +194,9 @@ def _parse(
             rest = rest.drop(dates.index)
     if len({part.dt.tz is None for part in parts}) > 1:
         raise MixedDatesError("only some of its timestamps have a time zone")
+    if any(part.dt.unit == "ns" for part in parts):  # dates that these cannot hold stay unparsed
+        ends = pd.Timestamp.min.ceil("us").as_unit("us"), pd.Timestamp.max.floor("us").as_unit("us")
+        parts = [x[x.dt.tz_localize(None).between(*ends)].dt.as_unit("ns") for x in parts]
     parsed = pd.concat(parts) if parts else pd.Series([], dtype="datetime64[us]")
     return parsed.reindex(cells.index), formats
 

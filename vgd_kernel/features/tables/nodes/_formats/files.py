@@ -241,6 +241,7 @@ def _with_durations(table: Any, schema: Any, reading: Reading) -> Any:
             cells = pa.array(spans, pa.duration("ms"), mask=np.array(table[at].is_null()))
             table = table.set_column(at, name, cells.cast(pa.duration("us")))
             reading.irregularity = "it has intervals"
+            reading.notes.append(f"Column {quoted(name)} is INTERVAL, read as durations.")
             if parts[:, 0].any():
                 reading.warnings.append(f"Months in column {quoted(name)} were read as 30 days.")
     return table

@@ -181,10 +181,11 @@ def _refuse_other_code(new: Path, old: Path, others: Iterable[Path]) -> None:
                 )
 
 
-def _has_times(column: pd.Series[Any]) -> bool:
-    """Return whether a column has timestamps other than midnight."""
-    times = column.dropna()
-    return times.dtype.name.startswith("datetime64") and bool((times != times.dt.normalize()).any())
+def _key_kind(column: pd.Series[Any]) -> str:
+    """Return the kind of a column, telling timestamps from dates."""
+    if column.dtype.name.startswith(("datetime64", "timestamp")):
+        return "timestamps" + " with a time zone" * bool(column.dt.tz)
+    return kind_of(column)
 
 
 def _identity(partition: Path, are_text: list[bool]) -> tuple[Any, ...]:
@@ -212,10 +213,10 @@ def _partitions(
     }
     texts, kinds = {key: set[str | None]() for key in keys}, dict[str, str]()
     parts = (pair for path in others for pair in zip(keys, path.parts, strict=False))
-    timed = {key for key, part in parts if re.search(r"\d \d\d:", unquote(part))}
+    dated = {key for key, part in parts if re.search(r"=\d{4}-\d\d-\d\d$", part)}
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
-        kinds |= {key: kind_of(frame[key]) for key in keys if frame[key].count()}
+        kinds |= {key: _key_kind(frame[key]) for key in keys if frame[key].count()}
         empty_keys = [key for key in keys if len(frame) and key not in (*kinds, *typed)]
         for key in empty_keys:
             is_untyped = frame[key].dtype.kind == "f" and not has_source_type(frame, key)
@@ -243,13 +244,12 @@ def _partitions(
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         are_text = [kind_of(frame[key]) == "text" for key in keys]
         existing = {_identity(path, are_text): path for path in sorted(others)}
-        timed |= {key for key in keys if _has_times(frame[key])}
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
             own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
             cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
             for at, key in enumerate(keys):
-                if key in timed and type(own[at]) is pd.Timestamp and not own[at].tz:
-                    cells[at] = str(own[at])  # midnight too, or other programs read text
+                if key not in dated and type(own[at]) is pd.Timestamp:
+                    cells[at] = str(own[at])  # midnight too, or it is read as a date
                 texts[key].add(cells[at])
             path = Path(*map(folder_name, keys, cells))
             if path not in others and (alike := existing.get(_identity(path, are_text))):
@@ -258,9 +258,9 @@ def _partitions(
             yield path, rows.drop(columns=list(keys))
     warnings += [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
-        + ' Set its type in "read table".' * kind.isalpha()
+        + ' Set its type in "read table".' * (kind.isalpha() or "zone" in kind)
         for key, kind in kinds.items()
-        if kind_of(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
+        if _key_kind(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
     ]
     for key in (key for key in keys if NULL in texts[key]):
         warnings.append(f"In column {quoted(key)}, {NULL} will be read back as an empty cell.")

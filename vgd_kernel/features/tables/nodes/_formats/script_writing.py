@@ -36,7 +36,7 @@ GUARD = r"'\1"
 EXCEL_ROWS = 1_048_575
 EXCEL_COLUMNS = 16_384
 EXCEL_CHARACTERS = 32_767
-_EXACT_IN_EXCEL = 10**15
+EXACT_IN_EXCEL = 10**15
 
 
 def plain(frame: pd.DataFrame) -> pd.DataFrame:
@@ -278,7 +278,7 @@ def for_excel(column: pd.Series) -> list[Any]:
         if getattr(cell, "microsecond", 0) > 999_000:  # Excel would round it up, maybe to a new day
             cells[at] = cell.replace(microsecond=999_000)
         if isinstance(cell, int | float):
-            is_exact = abs(cell) < (_EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
+            is_exact = abs(cell) < (EXACT_IN_EXCEL if isinstance(cell, int) else float("inf"))
         elif isinstance(cell, Decimal):
             is_quotient = cell.is_finite() and int(cell.as_tuple().exponent) <= -12  # as in "sql"
             is_exact = is_quotient or (cell.is_finite() and Decimal(f"{cell:.15g}") == cell)

@@ -42,6 +42,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 )
 from vgd_kernel.features.tables.nodes._formats.script_reading import NULL_MARKERS
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
+    EXACT_IN_EXCEL,
     for_csv,
     json_text,
     plain,
@@ -65,6 +66,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
 )
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
+from vgd_kernel.features.tables.nodes._integers import magnitude
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.values.table_values import json_losses
@@ -231,6 +233,8 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
         elif format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
             yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
+        elif format == "excel" and magnitude(column) >= EXACT_IN_EXCEL:
+            yield f"Column {quoted(name)} has integers of over 15 digits, which are text in Excel."
         elif format == "excel" and _has_microseconds(column):
             yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
         elif format in ("json", "jsonl") and strings.is_nested(column):

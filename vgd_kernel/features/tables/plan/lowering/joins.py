@@ -93,7 +93,8 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
             return _join(step, (left, renamed), probes, **options)
         case [ast.Assign(value=ast.Call(ast.Attribute(_, "merge"), [second]))]:
             return _cross_join(left, translate(ast.unparse(second), right, right.sample))
-    raise NotLowered("An as-of join needs both tables in memory.")
+    subject = "An as-of join" if step.how == "asof" else "A join with these column types"
+    raise NotLowered(f"{subject} needs both tables in memory.")
 
 
 def _cross_join(left: Query, right: Query) -> Query:
