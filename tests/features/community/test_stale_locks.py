@@ -131,6 +131,7 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [{"initialize": f"flow.set('lock', () => {{ flow.set('k', true); {TIMER} }})"}]),
         ([1], ["const r = pick(flow.get('k')); r.on = 1; setTimeout(() => { r.on = 0 }, 9)"]),
         (True, [change("true") | END, REQUEST, FREE]),
+        (9, [TAKE.replace("true", "msg.payload.kwh") + "setInterval(tick, 9)"]),
         (9, [SWITCH, "setInterval(tick, 9)", "flow.set('k', Date.now())"]),
         (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
         (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),

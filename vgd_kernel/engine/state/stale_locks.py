@@ -353,7 +353,7 @@ def _local_locks(code: ContextWrites, wait: Wait) -> Iterator[Lock]:
             others = [w.value.constant for w in writes if w.value.constant not in (taken, COMPUTED)]
             if any(write.value.step for write in later):
                 yield Lock(take, COMPUTED, 0)  # a countdown
-            else:
+            elif not take.value.is_input:  # a first reading, which nothing else would reset
                 yield Lock(take, taken, *others[:1])
 
 

@@ -49,6 +49,7 @@ class Value:
         reads: The context values that it depends on.
         pattern: Its text, with ``*`` for computed parts.
         step: 1 or -1 if it is one more or less than what it reads.
+        is_input: It depends on the message.
         is_live: It has a function or an instance, and so cannot be saved.
     """
 
@@ -57,6 +58,7 @@ class Value:
     constant: Any = COMPUTED
     pattern: str = "*"
     step: int = 0
+    is_input: bool = False
     is_live: bool = False
     function: Tree | None = None
     properties: Mapping[str, Value] = field(default_factory=dict)
@@ -97,7 +99,8 @@ def _stored(place: Place) -> Value:
 def _derived(values: Iterable[Value]) -> Value:
     parts = list(values)
     reads = frozenset(place for part in parts for place in part.reads)
-    return Value(reads=reads, step=sum(part.step for part in parts))
+    is_input = any(part.is_input for part in parts)
+    return Value(reads=reads, step=sum(part.step for part in parts), is_input=is_input)
 
 
 def _exits(statement: Tree | None) -> bool:
@@ -128,6 +131,7 @@ class ContextWrites:
         self.assigned: set[str] = set()
         self._scopes = {name: Value((glob.escape(id),)) for name, id in scopes.items()}
         self._variables = ChainMap({**self._scopes, "undefined": constant(UNDEFINED)})
+        self._variables["msg"] = Value(is_input=True)
         self._branches: tuple[Branch, ...] = ()
         self._after: tuple[Wait, ...] = ()
         self._calls: dict[int, int] = {}  # the running functions, with the waits before each
@@ -399,4 +403,4 @@ class ContextWrites:
 
 def _sum(left: Value, sign: str, right: Value) -> Value:
     step = (1 if sign == "+" else -1) if right.constant == 1 else 0
-    return Value(reads=left.reads | right.reads, pattern=left.pattern + right.pattern, step=step)
+    return replace(_derived([left, right]), pattern=left.pattern + right.pattern, step=step)
