@@ -64,6 +64,9 @@ def restore(values, *chain, holding=()):
         (3, [TAKE.replace("true", "9") + "setInterval(() => flow.set('k', flow.get('k') - 1), 9)"]),
         (2, [f"flow.set('k', flow.get('k') + 1); {SLEEP} flow.set('k', flow.get('k') - 1)"]),
         (True, [TAKE, REQUEST, FREE]),
+        (True, [TAKE + "return {action: 'subscribe', topic: 'a'}"]),
+        (True, [TAKE + "msg.action = 'connect'; return msg"]),
+        (True, [TAKE + "fs.watch('a', () => node.send({}))"]),
         (True, [TAKE, "setTimeout(() => node.send(msg), 9)", change("false")]),
         (True, [SWITCH, change("true"), REQUEST, change("false")]),
         (True, [SWITCH, change("true"), "setInterval(tick, 9)"]),
@@ -109,8 +112,7 @@ def test_a_computed_key_does_not_match_the_keys_of_other_code():
         (True, ["flow.set('k', !flow.get('k')); setTimeout(() => node.status({}), 9)"]),
         (True, ["if (flow.get('k')) setInterval(tick, 9)"]),
         (True, [{"initialize": "setInterval(() => { if (cold()) flow.set('k', true) }, 9)"}]),
-        (True, [TAKE, REQUEST]),
-        (True, [TAKE + "setTimeout(() => node.status({}), 9)"]),
+        (7, ["if (!flow.get('k')) flow.set('k', 0); flow.set('k', flow.get('k') + 1)"]),
         (True, [f"{TAKE} msg.items.forEach(() => {{ {FREE} }})"]),
         (False, [TAKE + TIMER]),
     ],
@@ -132,6 +134,9 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         ([1], ["const r = pick(flow.get('k')); r.on = 1; setTimeout(() => { r.on = 0 }, 9)"]),
         (True, [change("true") | END, REQUEST, FREE]),
         (9, [TAKE.replace("true", "msg.payload.kwh") + "setInterval(tick, 9)"]),
+        (True, [TAKE, REQUEST]),
+        (True, [TAKE + "Number.prototype.pad = String"]),
+        (7, [{"initialize": "if (!flow.get('k')) { flow.set('k', 0); toF = c => c * 1.8 + 32 }"}]),
         (9, [SWITCH, "setInterval(tick, 9)", "flow.set('k', Date.now())"]),
         (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
         (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),
@@ -151,7 +156,7 @@ def test_a_lock_that_travels_with_the_message_is_named():
 
 
 def test_a_lock_stays_for_a_message_that_is_delivered_again():
-    assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"})[0] == {"k": True}
+    assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"}) == ({"k": True}, [])
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}
 
 
@@ -219,3 +224,20 @@ async def test_a_timer_starts_again_after_its_tab_has_changed_engines(make_palet
         assert [len(await flow.ask("f")) for _ in range(2)] == [1, 0]
         await flow.deploy([poller, poller | {"id": "g", "func": "return this.msg"}])
         assert [len(await flow.ask("f")) for _ in range(2)] == [1, 0]
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+@pytest.mark.parametrize("mode", ["delay", "queue", "timed"])
+async def test_the_saved_message_of_a_delay_counts_as_held(make_palette, tmp_path, mode):
+    delay = {"type": "delay", "pauseType": mode, "timeoutUnits": "hours", "rateUnits": "hour"}
+    entries = [
+        {"id": "f", "type": "function", "func": f"{TAKE} return msg", "wires": [["wait", "out"]]},
+        delay | {"id": "wait", "wires": [[]]},
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+        flow.run.send("f", {})
+        await flow.until(lambda: flow.messages)
+    saved = FilePersister(tmp_path / "s")
+    assert Contexts(flow.run.contexts.flow, {}, saved.snapshot).nodes_with_messages() == {"wait"}
+    await saved.end()

@@ -136,7 +136,9 @@ class Contexts:
     def nodes_with_messages(self) -> set[str]:
         """Return the nodes that hold a message, or get one again from the last checkpoint."""
         held = {id: state.get(HELD, ()) for id, state in self.all_states().items()} | self.logs
-        holders = {id for id, pieces in held.items() if any(map(message_in, pieces))}
+        holders = {
+            id for id, pieces in held.items() if any(message_in(p) or group_in(p) for p in pieces)
+        }
         return holders | (self.custody.restored_receivers() if self.custody else set())
 
     def take_orphans(self) -> list[tuple[str, list[Any]]]:

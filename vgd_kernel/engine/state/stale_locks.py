@@ -24,6 +24,7 @@ from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import ExpressionError, VgdError
 from vgd_kernel.model.js.context_writes import (
     COMPUTED,
+    CONNECTING,
     ContextWrites,
     Place,
     Value,
@@ -36,11 +37,13 @@ from vgd_kernel.model.js.libraries import process_engine
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.services import JavaScriptFactory
 
-_CALLERS = frozenset({"exec", "file", "file in", "http request", "link call", "tcp request"})
-"""The core nodes that wait for something outside, and whose messages a restart may drop."""
+_CALLERS = frozenset(
+    {"delay", "exec", "file", "file in", "http request", "link call", "tcp request"}
+)
+"""The core nodes that wait, and whose messages a restart may drop."""
 
-_WAITS = re.compile(r"=>|\b(?:await|function|new|setInterval|setTimeout)\b|[{,]\s*\w+\(")
-_ENDED = "The restart ended its timers, calls or stored functions"
+_WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
+_ENDED = "The restart ended what it had started"
 _MAX_NAMES = 20
 
 
@@ -82,8 +85,8 @@ def release_stale_locks(
     yield from flow.failures.items()
     for id in filters.keys() & flow.starters_of(restarted):
         filters[id].clear()
-        yield id, "The restart ended a timer that its messages start, so the next message passes."
-    results = {id: flow.locks_and_suspects(id) for id in restarted if flow.has_waits(id)}
+        yield id, "The restart ended what its messages start, so the next message passes."
+    results = {id: flow.locks_and_suspects(id) for id in restarted}
     takes = [lock.take for locks, _ in results.values() for lock in locks]
     known: list[Lock] = []
     for id, (locks, _) in results.items():
@@ -100,7 +103,7 @@ def release_stale_locks(
             for suspect in suspects
             for store in stores
             for path, value in _matches(store.values, suspect.place)
-            if _may_be_taken(suspect, value, known)
+            if suspect.place not in flow.held and _may_be_taken(suspect, value, known)
         ]
         if kept:
             text = f"{_ENDED}, but kept these context values"
@@ -182,6 +185,7 @@ class _Flow:
     """The context writes of all nodes, and the wires between them.
 
     Attributes:
+        held: The locks found so far that a restored message will release.
         failures: A warning for each node whose code could not be examined.
     """
 
@@ -189,6 +193,7 @@ class _Flow:
         self, contexts: Contexts, nodes: Mapping[str, NodePlan], holding: Collection[str]
     ) -> None:
         self._contexts, self._nodes = contexts, nodes
+        self.held: set[Place] = set()
         self.failures: dict[str, str] = {}
         self._codes = {id: self._examine(node, "func") for id, node in nodes.items()}
         self._starts = {id: self._examine(node, "initialize") for id, node in nodes.items()}
@@ -227,9 +232,6 @@ class _Flow:
                 )
         return _core_writes(node, scopes) if field == "func" else ContextWrites(scopes)
 
-    def has_waits(self, id: str) -> bool:
-        return bool(self._codes[id].waits or self._starts[id].waits)
-
     def starters_of(self, ids: Iterable[str]) -> list[str]:
         """Return the nodes whose messages may start something endless in one of some nodes."""
         endless = (id for id in ids if any(wait.is_endless for wait in self._codes[id].waits))
@@ -238,6 +240,8 @@ class _Flow:
     def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
         """Return the locks that depend on a node's waits, and all writes that may take one."""
         code, start = self._codes[id], self._starts[id]
+        if not (code.waits or start.waits):
+            return [], self._setup_guards(id)
         upstream = reachable(self._senders[id], self._senders.__getitem__)
         downstream = reachable(self._receivers[id], self._receivers.__getitem__)
         tested = {place for each in upstream for place in self._codes[each].reads}
@@ -247,12 +251,13 @@ class _Flow:
         beside = [w for each in wired if each != id for w in self._codes[each].writes]
         others = self._codes.keys() - {id, *downstream}
         markers = [w for each in others for w in self._codes[each].writes if _may_mark(w)]
-        locks, suspects = list[Lock](), list[Write]()
+        locks, suspects = list[Lock](), self._setup_guards(id)
         for wait in start.waits:
             locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
             before = [write for write in start.writes if wait not in write.after]
             undone = {w.place for w in start.writes if wait in w.after and not wait.is_endless}
             suspects += _related(before, _tests(wait) | undone)
+            suspects += _related(code.writes, _tests(wait))
         for wait in code.waits:
             locks += _local_locks(code, wait)
             locks += self._shared_locks(id, wait, upstream)
@@ -268,6 +273,17 @@ class _Flow:
             suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
         reset = {write.place for write in start.writes if not write.branches and not write.after}
         return locks, [write for write in suspects if write.place not in reset]
+
+    def _setup_guards(self, id: str) -> list[Write]:
+        """Return the writes that keep a node from running its one-time setup again."""
+        guards = []
+        for code in (self._codes[id], self._starts[id]):
+            for write in (each for each in code.writes if each.place in _tests(each)):
+                others = (w for w in self.writes if w.place == write.place and w is not write)
+                is_flag = write.value.constant is True and "*" not in "".join(write.place)
+                if write.place in code.setups or (is_flag and not any(others)):
+                    guards.append(Write(write.place, Value()))
+        return guards
 
     def _writes_through_messages(self, senders: Iterable[str], users: Iterable[str]) -> list[Write]:
         """Return the writes that may reach a context value through a message that has it."""
@@ -286,7 +302,9 @@ class _Flow:
             for take in self._tested_writes(taker):
                 if not (wait.is_endless or taker in self._awaiting):
                     yield from _released(take, releases)
-                elif wait.is_endless and taker != id and take.value.constant is True:
+                elif not wait.is_endless:
+                    self.held.update(lock.take.place for lock in _released(take, releases))
+                elif taker != id and take.value.constant is True:
                     yield from () if _tests(wait) else [Lock(take, True)]
         for gate in self._senders[id] if wait.is_endless and not wait.branches else ():
             siblings = (to for port in self._nodes[gate].wires if id in port for to in port)
@@ -378,6 +396,7 @@ def _is_script(node: NodePlan) -> bool:
 def _may_wait(node: NodePlan) -> bool:
     """Return whether a node is worth parsing the flow's code for."""
     source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
+    source += str(node.entry.get("rules", ""))
     return node.builtin_type in _CALLERS or bool(_WAITS.search(source))
 
 
@@ -404,6 +423,8 @@ def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
         for rule in entry.get("rules") or ():
             if rule.get("pt") in scopes:
                 result.writes.append(Write(place(rule["pt"], rule.get("p")), _value_of(rule)))
+            elif rule.get("p") == "action" and rule.get("to") in CONNECTING:
+                result.waits.append(Wait(is_endless=True))
             elif rule.get("tot") in scopes:
                 result.passed.add(place(rule["tot"], rule.get("to")))
             else:

@@ -24,6 +24,9 @@ Place = tuple[str, ...]
 COMPUTED = object()
 """Stands for a value that is not a constant."""
 
+CONNECTING = ("connect", "subscribe")
+"""The values of ``msg.action`` whose effect on an MQTT node ends with the process."""
+
 MAX_STEPS = 200_000
 """Local functions are walked at each call, which can take exponential time."""
 
@@ -34,7 +37,9 @@ _AT_ONCE = re.compile(
 """The functions that do not call their callback later."""
 
 _TIMERS = frozenset({"setInterval", "setTimeout"})
-_REPEATING = frozenset({"addListener", "on", "setInterval"})
+_REPEATING = frozenset(
+    {"addListener", "createServer", "on", "setInterval", "subscribe", "watch", "watchFile"}
+)
 _MUTATING = frozenset({"clear", "pop", "push", "shift", "splice", "unshift"})
 _EXITS = frozenset({"BreakStatement", "ContinueStatement", "ReturnStatement", "ThrowStatement"})
 _SAVED_CLASSES = re.compile(r"Date|Map|Object|Promise|RegExp|Set|\w*(?:Array|Error)")
@@ -114,6 +119,7 @@ class ContextWrites:
 
     Attributes:
         reads: The values that it reads before it waits.
+        setups: The context values that decide whether it sets a global variable or a prototype.
         passed: The values that it puts into other objects, such as a message.
         assigned: The names of the properties that it sets in other objects, except ``msg``.
     """
@@ -127,6 +133,7 @@ class ContextWrites:
         self.writes: list[Write] = []
         self.waits: list[Wait] = []
         self.reads: set[Place] = set()
+        self.setups: set[Place] = set()
         self.passed: set[Place] = set()
         self.assigned: set[str] = set()
         self._scopes = {name: Value((glob.escape(id),)) for name, id in scopes.items()}
@@ -244,6 +251,7 @@ class ContextWrites:
                 named = (each for each in tree["properties"] if "key" in each)
                 parts = {self._name(each, "key"): self._visit(each["value"]) for each in named}
                 self.passed |= _derived(parts.values()).reads
+                self._note_connection(parts)
                 is_live = any(part.is_live for part in parts.values())
                 value = Value(properties=parts, is_live=is_live)
             case {"type": "MemberExpression"}:
@@ -311,17 +319,27 @@ class ContextWrites:
         if old.place[1:]:
             self._write(old.place, value)
             return old
+        root = target
+        while "object" in root:
+            root = root["object"]
+        if root.get("name") not in self._variables or root.get("name") in self._scopes:
+            self.setups.update(*(branch.reads for branch in self._branches))
         if name := target.get("name"):  # its earlier value may remain on another path
             scope = next((s for s in self._variables.maps if name in s), self._variables.maps[-1])
             reads = old.reads.union(value.reads, *(each.reads for each in self._branches))
             scope[name] = replace(value, constant=COMPUTED, pattern="*", reads=reads)
         else:
             self.passed |= value.reads
+            self._note_connection({target.get("property", {}).get("name"): value})
             if "property" in target and target["object"].get("name") != "msg":
                 self.assigned.add(self._name(target, "property"))
             for place in old.reads:  # it may be a part of these
                 self._write(place, _derived([old]))
         return value
+
+    def _note_connection(self, properties: Mapping[str, Value]) -> None:
+        if properties.get("action", Value()).constant in CONNECTING:
+            self._wait(is_endless=True)
 
     def _write(self, place: Place, value: Value) -> None:
         if value.place == place:  # a variable is stored again; its assignments are the writes
