@@ -21,6 +21,7 @@ from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowInvalidError, ThrownError
+from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_json_text
@@ -1204,3 +1205,11 @@ async def test_a_delayed_message_gets_later_changes(palette, tmp_path, receiver)
         await flow.idle()
         results = [(msg["payload"], msg.get("topic")) for msg in flow.messages]
         assert results == [({"canceled": True}, None), (2, "a")]
+
+
+@pytest.mark.asyncio
+async def test_a_match_prints_as_in_nodejs(palette):
+    code = "const m = this.msg.payload.match(/b/); return {payload: m, topic: util.inspect(m)}"
+    async with palette.run([FUNCTION | {"func": code}]) as flow:
+        [msg] = await flow.ask("f", "ab")
+        assert inspect(msg["payload"]) == msg["topic"]

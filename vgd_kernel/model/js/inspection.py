@@ -10,7 +10,7 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue
+from vgd_kernel.model.js.kinds import ArrayValue, BigInt, FunctionValue, ObjectValue
 from vgd_kernel.model.js.values import is_number, number_text, to_iso
 from vgd_kernel.model.message import UNDEFINED
 
@@ -77,7 +77,9 @@ class _Writer:
             value = list(value.values()) if value.is_array else value.held
             name = f"{kind[0].upper()}{kind[1:]}({len(value)}) "
         is_list = isinstance(value, (list, tuple)) and kind not in ("map", "set")
-        if not value:
+        own = value.properties() if isinstance(value, ArrayValue) else {}
+        named = {key: item for key, item in own.items() if not str(key).isdecimal()}
+        if not (value or named):
             return name + ("[]" if is_list else "{}")
         if level > self.depth:
             return f"[{name.partition('(')[0].strip() or ('Array' if is_list else 'Object')}]"
@@ -93,13 +95,19 @@ class _Writer:
             rest = len(value) - MAX_ITEMS
             if rest > 0:
                 items.append(f"... {rest} more item{'s' if rest > 1 else ''}")
-            return name + self.join(items, "[]", level, indent, value)
-        items = [
+            items += self.properties(named, level, indent, inner)
+            return name + self.join(items, "[]", level, indent, None if named else value)
+        items = self.properties(value, level, indent, inner)
+        return name + self.join(items, "{}", level, indent, None)
+
+    def properties(
+        self, value: Any, level: int, indent: int, parents: tuple[int, ...]
+    ) -> list[str]:
+        return [
             f"{key if _NAME.match(key) else _quote(key)}: "
-            + self.write(item, level + 1, indent + 2, inner)
+            + self.write(item, level + 1, indent + 2, parents)
             for key, item in sorted(((str(k), v) for k, v in value.items()), key=_place)
         ]
-        return name + self.join(items, "{}", level, indent, None)
 
     def join(
         self, items: list[str], braces: str, level: int, indent: int, values: Sequence[Any] | None

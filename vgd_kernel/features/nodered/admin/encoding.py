@@ -60,7 +60,9 @@ def _encode(value: Any, length: int) -> tuple[Any, str]:
         return number_text(value), "number"
     if isinstance(value, (bytes, bytearray, memoryview)):
         return bytes(value).hex()[:length], f"buffer[{len(value)}]"
-    if isinstance(value, datetime.datetime):
+    if isinstance(value, datetime.datetime) or (
+        isinstance(value, ObjectValue) and value.kind == "date"
+    ):
         return to_text(value), "Date"
     if isinstance(value, (BaseException, ErrorValue)):
         return to_json_text(_error(value)), "error"
@@ -101,7 +103,7 @@ def _mark(kind: str, **more: Any) -> dict[str, Any]:
 
 def _error(error: BaseException | ErrorValue) -> dict[str, Any]:
     if isinstance(error, ErrorValue):
-        return _mark("error", data={**error.summary(), "stack": error.text()})
+        return _mark("error", data={**error.summary(), "stack": error.stack or error.text()})
     name = type(error).__name__
     return _mark("error", data={"name": name, "message": str(error), "stack": f"{name}: {error}"})
 
