@@ -1208,8 +1208,8 @@ async def test_a_delayed_message_gets_later_changes(palette, tmp_path, receiver)
 
 
 @pytest.mark.asyncio
-async def test_a_match_prints_as_in_nodejs(palette):
-    code = "const m = this.msg.payload.match(/b/); return {payload: m, topic: util.inspect(m)}"
+async def test_an_array_with_a_named_key_prints_as_in_nodejs(palette):
+    code = "const m = [1]; m.a = msg.payload; return {payload: m, topic: util.inspect(m)}"
     async with palette.run([FUNCTION | {"func": code}]) as flow:
         [msg] = await flow.ask("f", "ab")
         assert inspect(msg["payload"]) == msg["topic"]
