@@ -22,7 +22,7 @@ from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowInvalidError, ThrownError
 from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.kinds import ObjectValue
+from vgd_kernel.model.js.kinds import ArrayValue, ObjectValue
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED
@@ -1207,9 +1207,7 @@ async def test_a_delayed_message_gets_later_changes(palette, tmp_path, receiver)
         assert results == [({"canceled": True}, None), (2, "a")]
 
 
-@pytest.mark.asyncio
-async def test_an_array_with_a_named_key_prints_as_in_nodejs(palette):
-    code = "const m = [1]; m.a = msg.payload; return {payload: m, topic: util.inspect(m)}"
-    async with palette.run([FUNCTION | {"func": code}]) as flow:
-        [msg] = await flow.ask("f", "ab")
-        assert inspect(msg["payload"]) == msg["topic"]
+def test_an_array_with_named_keys_prints_as_in_nodejs():
+    match = ArrayValue()
+    match.fill(1, {"0": "b", "index": 1, "input": "ab", "groups": UNDEFINED})
+    assert inspect(match) == "[ 'b', index: 1, input: 'ab', groups: undefined ]"
