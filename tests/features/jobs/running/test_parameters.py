@@ -5,7 +5,13 @@ import json
 import pytest
 
 from vgd_kernel.features.jobs.running.flow_parameters import with_values
-from vgd_kernel.features.jobs.running.parameters import ParameterError, TargetError, type_warnings
+from vgd_kernel.features.jobs.running.parameters import (
+    Parameter,
+    ParameterError,
+    TargetError,
+    in_types,
+    type_warnings,
+)
 from vgd_kernel.features.jobs.running.targets import read_parameters, typed_values, undeclared
 
 SOURCE = """
@@ -248,3 +254,10 @@ def test_what_is_no_flow_is_named(tmp_path, text):
     path.write_text(text)
     with pytest.raises(TargetError, match=r"plant\.flow\.json"):
         read_parameters(path)
+
+
+@pytest.mark.parametrize("as_given", [int, str])
+@pytest.mark.parametrize(("number", "shown"), [(5, "5.0"), (10**16 + 1, "10000000000000001")])
+def test_a_number_parameter_does_not_round_a_long_id(as_given, number, shown):
+    values = in_types({"id": Parameter("id", 1, "float")}, {"id": as_given(number)}, of="the flow")
+    assert repr(values["id"]) == shown

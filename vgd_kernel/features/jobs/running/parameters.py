@@ -183,7 +183,7 @@ def _typed(parameter: Parameter, value: Any) -> Any:
         return _WORDS.get(value, value) if isinstance(value, str) else value
     read = _read(expected, value) if isinstance(value, str) else value
     if expected is float and isinstance(read, int) and not isinstance(read, bool):
-        return float(read)
+        return float(read) if float(read) == read else read  # a float would round an ID
     if expected is int and isinstance(read, float) and read.is_integer():
         return int(read)
     if _fits(parameter, read):
@@ -207,7 +207,7 @@ def _read(expected: type, text: str) -> Any:
     except ValueError:
         number = math.nan
     if math.isfinite(number):
-        return number
+        return int(text) if text.strip().lstrip("+").isdecimal() else number
     return read_text(text.strip().capitalize() if expected is bool else text)
 
 
