@@ -612,3 +612,24 @@ def test_intervals_without_months_are_durations_in_parquet():
     assert parquet.read_table("t.parquet")[0].to_pylist() == [datetime.timedelta(1, 0, 5), None]
     with pytest.raises(TableError, match="no type for"):
         stored({"span": [pa.MonthDayNano([1, 0, 0])]}, "t.parquet")
+
+
+@pytest.mark.parametrize(
+    ("formula", "count"), [("a + b", 1), ("number(a) + number(b)", 0), ("concat(a, b)", 0)]
+)
+def test_adding_two_text_columns_gets_a_warning(formula, count):
+    _, warnings = calculated(formula, a=["007", "010"], b=["010", "007"])
+    assert sum("so + adds it" in text for text in warnings) == count
+
+
+@pytest.mark.parametrize(
+    ("cell", "count"),
+    [
+        (Decimal("12345678901234567.89"), 1),
+        (datetime.date(1899, 1, 1), 1),
+        (Decimal("1.50"), 0),
+        (datetime.date(2024, 1, 1), 0),
+    ],
+)
+def test_cells_that_become_text_in_excel_get_a_warning(cell, count):
+    assert str(stored({"a": [cell, None, cell]}, "t.xlsx")).count("are text in Excel") == count

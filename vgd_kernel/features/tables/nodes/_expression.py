@@ -247,6 +247,11 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
         if _joins_texts(scope, left, right):
             is_certain = any(part.kind == "text" and part.column is None for part in parts)
             return call(scope, "concat", parts if is_certain else [left, right], span)
+        if all(part.kind == "text" for part in parts) and (name := left.column or right.column):
+            scope.table.warn(
+                f'The text in "{name}" looks like numbers, so + adds it; with other rows it may '
+                "join the strings. Use concat(…) to join them, or number(…) to add them."
+            )
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
         return scope.decimal_math(left, sign, right)
     if sign in ("**", "//") and left.is_decimal and scope.table.frame is not None:

@@ -5,6 +5,7 @@ It warns of types and values that the format cannot preserve. Spreadsheet formul
 
 from __future__ import annotations
 
+import datetime
 import glob
 import re
 import shutil
@@ -44,6 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import NULL_MARKER
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     EXACT_IN_EXCEL,
     for_csv,
+    for_excel,
     json_text,
     plain,
     refuse_other_sheets,
@@ -237,6 +239,8 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield f"Column {quoted(name)} has integers of over 15 digits, which are text in Excel."
         elif format == "excel" and _has_microseconds(column):
             yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
+        elif format == "excel" and _becomes_text(column):
+            yield f"Column {quoted(name)} has long decimals or old dates, which are text in Excel."
         elif format in ("json", "jsonl") and strings.is_nested(column):
             yield from json_losses(name, pa.array(column))
         elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
@@ -244,6 +248,14 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
             )
+
+
+def _becomes_text(column: pd.Series[Any]) -> bool:
+    if column.dtype.kind == "M":
+        return bool((column.dt.year < 1900).any())
+    cells = column if column.dtype.kind == "O" else ()
+    own = [cell for cell in cells if type(cell) in (Decimal, datetime.date)]
+    return str in map(type, for_excel(pd.Series(own, dtype=object)))
 
 
 def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | None]]:
