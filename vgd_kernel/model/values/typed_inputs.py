@@ -240,8 +240,12 @@ def constant_input(value: Any, type: str) -> Any:
         ExpressionError: The value is wrong for its type.
     """
     match type:
-        case "str":
-            return to_text(value)
+        case "str":  # a variable may have put a long ID here
+            return (
+                str(value)
+                if isinstance(value, int) and 2**53 < abs(value) < 1e21
+                else to_text(value)
+            )
         case "num":
             return to_number(value)
         case "bool":

@@ -13,6 +13,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     type_warnings,
 )
 from vgd_kernel.features.jobs.running.targets import read_parameters, typed_values, undeclared
+from vgd_kernel.model.values.typed_inputs import constant_input
 
 SOURCE = """
 city = "Oslo"
@@ -261,3 +262,4 @@ def test_what_is_no_flow_is_named(tmp_path, text):
 def test_a_number_parameter_does_not_round_a_long_id(as_given, number, shown):
     values = in_types({"id": Parameter("id", 1, "float")}, {"id": as_given(number)}, of="the flow")
     assert repr(values["id"]) == shown
+    assert constant_input(values["id"], "str") == str(number)
