@@ -16,6 +16,7 @@ TAKE = "if (flow.get('k')) return; flow.set('k', true);"
 FREE = "flow.set('k', false);"
 TIMER = f"setTimeout(() => {{ {FREE} }}, 9);"
 SLEEP = "await new Promise(r => setTimeout(r, 9));"
+READ = {"type": "change", "rules": [{"t": "set", "p": "was", "to": "k", "tot": "flow"}]}
 END = {"wires": [[]]}
 REQUEST = {"type": "http request"}
 SWITCH = {"type": "switch", "property": "k", "propertyType": "flow", "rules": [{"t": "null"}]}
@@ -64,6 +65,7 @@ def restore(values, *chain, holding=()):
         (3, [TAKE.replace("true", "9") + "setInterval(() => flow.set('k', flow.get('k') - 1), 9)"]),
         (2, [f"flow.set('k', flow.get('k') + 1); {SLEEP} flow.set('k', flow.get('k') - 1)"]),
         (True, [TAKE, REQUEST, FREE]),
+        (True, [READ, change("true"), "if (!msg.was) setInterval(tick, 9)"]),
         (True, [TAKE + "return {action: 'subscribe', topic: 'a'}"]),
         (True, [TAKE + "msg.action = 'connect'; return msg"]),
         (True, [TAKE + "fs.watch('a', () => node.send({}))"]),
@@ -137,6 +139,7 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [TAKE, REQUEST]),
         (True, [TAKE + "Number.prototype.pad = String"]),
         (7, [{"initialize": "if (!flow.get('k')) { flow.set('k', 0); toF = c => c * 1.8 + 32 }"}]),
+        (True, [f"if (msg.on) {{ {TAKE} }} else {TIMER}"]),
         (9, [SWITCH, "setInterval(tick, 9)", "flow.set('k', Date.now())"]),
         (False, [f"{FREE} setTimeout(() => msg.ok && flow.set('k', true), 9)"]),
         (0, [f"flow.set('k', flow.get('k') - 1); {SLEEP} flow.set('k', flow.get('k') + 1)"]),
@@ -241,3 +244,17 @@ async def test_the_saved_message_of_a_delay_counts_as_held(make_palette, tmp_pat
     saved = FilePersister(tmp_path / "s")
     assert Contexts(flow.run.contexts.flow, {}, saved.snapshot).nodes_with_messages() == {"wait"}
     await saved.end()
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_parents_flag_is_reset_and_a_blocking_trigger_is_named(make_palette, tmp_path):
+    code = TAKE.replace("'k'", "'$parent.k'") + "setInterval(() => {}, 1e6); return msg"
+    entries = [
+        {"id": "once", "type": "trigger", "duration": "0", "wires": [["f"]]},
+        {"id": "f", "type": "function", "func": code, "wires": [["out"]]},
+    ]
+    for node in ("once", "f"):
+        async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+            assert len(await flow.ask(node)) == 1
+    assert any("send it msg.reset" in line for line in flow.log)

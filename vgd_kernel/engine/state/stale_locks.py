@@ -76,14 +76,25 @@ def release_stale_locks(
         for id, node in nodes.items()
         if node.builtin_type == "rbe" and (previous := contexts.states.get(id, {}).get("previous"))
     }
-    if not (filters or any(values for store in stores for values in store.last_known.values())):
+    gates = {
+        id
+        for id in contexts.states.keys() | contexts.logs.keys()
+        if id in nodes and nodes[id].builtin_type in ("delay", "trigger")
+    }
+    if not (
+        filters or gates or any(values for store in stores for values in store.last_known.values())
+    ):
         return
     restarted = [id for id in restarted if id in nodes and _may_wait(nodes[id])]
     if not restarted:
         return
     flow = _Flow(contexts, nodes, holding)
     yield from flow.failures.items()
-    for id in filters.keys() & flow.starters_of(restarted):
+    starters = set(flow.starters_of(restarted))
+    for id in gates & starters:
+        text = "The restart ended a timer or connection that its messages start, but kept its state"
+        yield id, f"{text}. If it blocks the next message, send it msg.reset or do a Full deploy."
+    for id in filters.keys() & starters:
         filters[id].clear()
         yield id, "The restart ended what its messages start, so the next message passes."
     results = {id: flow.locks_and_suspects(id) for id in restarted}
@@ -220,6 +231,8 @@ class _Flow:
     def _examine(self, node: NodePlan, field: str) -> ContextWrites:
         own = self._contexts.node_scope(node.id, node.container)
         scopes = {"context": own, "flow": node.container, "global": GLOBAL}
+        container = self._contexts.flow.containers.get(node.container)
+        scopes["$parent"] = (container.parent if container else None) or GLOBAL
         if _is_script(node) and (source := node.entry.get(field)):
             try:
                 if node.entry.get("language") == "typescript":
@@ -300,6 +313,8 @@ class _Flow:
             releases += (w for w in self._codes[each].writes if is_loop or not w.branches)
         for taker in dict.fromkeys((id, *upstream)):
             for take in self._tested_writes(taker):
+                if taker == id and take.branches != wait.branches[: len(take.branches)]:
+                    continue
                 if not (wait.is_endless or taker in self._awaiting):
                     yield from _released(take, releases)
                 elif not wait.is_endless:
@@ -413,7 +428,7 @@ def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
     result, entry = ContextWrites(scopes), node.entry
 
     def place(scope: str, path: Any) -> Place:
-        return escape(scopes[scope]), *escape(str(path).rpartition(")::")[2]).split(".")
+        return result.locate((escape(scopes[scope]),), escape(str(path)))
 
     if node.builtin_type in _CALLERS:
         result.waits.append(Wait())
@@ -427,6 +442,7 @@ def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
                 result.waits.append(Wait(is_endless=True))
             elif rule.get("tot") in scopes:
                 result.passed.add(place(rule["tot"], rule.get("to")))
+                result.reads |= result.passed
             else:
                 result.assigned.update(str(rule.get("p")).split(".")[1:])
     return result

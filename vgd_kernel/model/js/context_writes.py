@@ -125,7 +125,7 @@ class ContextWrites:
     """
 
     def __init__(self, scopes: Mapping[str, str], tree: Tree | None = None) -> None:
-        """Walk a tree; ``scopes`` has the IDs of ``context``, ``flow`` and ``global``.
+        """Walk a tree; ``scopes`` has the IDs of ``context``, ``flow``, ``$parent`` and ``global``.
 
         Raises:
             ExpressionError: The code needs more than `MAX_STEPS`.
@@ -145,6 +145,13 @@ class ContextWrites:
         self._returned: list[Value] = []
         self._steps = 0
         self._visit(tree)
+
+    def locate(self, scope: Place, path: str) -> Place:
+        """Return the place of a context path, which may name a store or the parent's scope."""
+        first, *rest = path.rpartition(")::")[2].split(".")
+        if first == "$parent" and rest:
+            return *self._scopes[first].place, *rest
+        return *scope, first, *rest
 
     def _visit(self, tree: Any) -> Value:
         self._steps += 1
@@ -388,7 +395,7 @@ class ContextWrites:
     def _access(self, owner: Place, method: str, arguments: Sequence[Value]) -> Value | None:
         """Apply a method of a context, or of a Map, Set or array in one."""
         key, value, *_ = *arguments, constant(UNDEFINED), constant(UNDEFINED)
-        place = (*owner, *(key.pattern.split(".") if len(owner) == 1 else [key.pattern]))
+        place = self.locate(owner, key.pattern) if len(owner) == 1 else (*owner, key.pattern)
         if method in ("get", "has"):
             if value.function is not None:
                 self._invoke(value.function, [Value(), _stored(place)])
