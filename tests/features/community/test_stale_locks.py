@@ -156,6 +156,7 @@ def test_a_lock_that_travels_with_the_message_is_named():
     take = "const pump = flow.get('pump'); pump.busy = true; msg.pump = pump; return msg"
     _, [warning] = restore({"pump": {"busy": True, "n": 2}}, take, REQUEST, "msg.pump.busy = false")
     assert "kept these context values: 'pump.busy'." in warning
+    assert not restore({"pump": {"n": 2}}, take, REQUEST, "msg.pump.n += 1")[1]
 
 
 def test_a_lock_stays_for_a_message_that_is_delivered_again():
@@ -258,3 +259,18 @@ async def test_a_parents_flag_is_reset_and_a_blocking_trigger_is_named(make_pale
         async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
             assert len(await flow.ask(node)) == 1
     assert any("send it msg.reset" in line for line in flow.log)
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_trigger_that_waits_for_a_timers_reset_is_named(make_palette, tmp_path):
+    code = "setTimeout(() => node.send([null, {reset: true}]), 1e6); return msg"
+    entries = [
+        {"id": "gate", "type": "trigger", "duration": "0", "wires": [["f"]]},
+        {"id": "f", "type": "function", "func": code, "outputs": 2, "wires": [["out"], ["gate"]]},
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+        flow.run.send("gate", {})
+        await flow.until(lambda: flow.messages)
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+        assert any("send it msg.reset" in line for line in flow.log)

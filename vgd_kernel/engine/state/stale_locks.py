@@ -91,8 +91,8 @@ def release_stale_locks(
     flow = _Flow(contexts, nodes, holding)
     yield from flow.failures.items()
     starters = set(flow.starters_of(restarted))
-    for id in gates & starters:
-        text = "The restart ended a timer or connection that its messages start, but kept its state"
+    for id in (id for id in gates if id in starters or flow.follows_wait(id, restarted)):
+        text = "The restart ended the timers and calls that its messages start, but kept its state"
         yield id, f"{text}. If it blocks the next message, send it msg.reset or do a Full deploy."
     for id in filters.keys() & starters:
         filters[id].clear()
@@ -249,6 +249,12 @@ class _Flow:
         """Return the nodes whose messages may start something endless in one of some nodes."""
         endless = (id for id in ids if any(wait.is_endless for wait in self._codes[id].waits))
         return reachable(endless, self._senders.__getitem__)
+
+    def follows_wait(self, id: str, restarted: Collection[str]) -> bool:
+        """Return whether a node's message may return to it, as a reset, through an ended wait."""
+        loop = set(reachable([id], self._receivers.__getitem__)[1:])
+        loop &= set(reachable([id], self._senders.__getitem__))
+        return any(self._codes[each].waits for each in loop.intersection(restarted))
 
     def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
         """Return the locks that depend on a node's waits, and all writes that may take one."""

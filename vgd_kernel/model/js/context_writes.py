@@ -121,7 +121,7 @@ class ContextWrites:
         reads: The values that it reads before it waits.
         setups: The context values that decide whether it sets a global variable or a prototype.
         passed: The values that it puts into other objects, such as a message.
-        assigned: The names of the properties that it sets in other objects, except ``msg``.
+        assigned: The names of the properties that it resets in other objects, except ``msg``.
     """
 
     def __init__(self, scopes: Mapping[str, str], tree: Tree | None = None) -> None:
@@ -338,7 +338,8 @@ class ContextWrites:
         else:
             self.passed |= value.reads
             self._note_connection({target.get("property", {}).get("name"): value})
-            if "property" in target and target["object"].get("name") != "msg":
+            is_release = value.constant is not COMPUTED or value.step < 0
+            if is_release and "property" in target and target["object"].get("name") != "msg":
                 self.assigned.add(self._name(target, "property"))
             for place in old.reads:  # it may be a part of these
                 self._write(place, _derived([old]))
