@@ -135,6 +135,8 @@ def test_identity_behavior_and_the_sandbox_are_differences(nodes):
     [
         ("context.n = (context.n || 0) + 1; flow.total++", "context.n, flow.total"),
         ("context.global.a ??= []; context[msg.topic] = 1", "context.global.a, context[msg.topic]"),
+        ("if (typeof sum === 'undefined') sum = 0; globalThis.n++", "globalThis.n, sum"),
+        ("let n = flow.get('n'); if (typeof n === 'undefined') n = 0", ""),
         ("context['a'] = 1; Object.assign(flow, {b: 1})", "context.a, flow"),
         ("flow.set('n', flow.get('n') + 1); setTimeout(() => node.send({payload: 0}), 5)", ""),
         ("if (context.n === 1) msg.flow.rate = 'context.a = 1'; flow.set('a', msg.a)", ""),

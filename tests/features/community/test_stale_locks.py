@@ -159,6 +159,14 @@ def test_a_lock_that_travels_with_the_message_is_named():
     assert not restore({"pump": {"n": 2}}, take, REQUEST, "msg.pump.n += 1")[1]
 
 
+def test_a_flag_stays_if_its_code_would_erase_a_total():
+    start = f"{TAKE} flow.set('kwh', 0); setInterval(tick, 9)"
+    node = {"initialize": start, "func": "flow.set('kwh', flow.get('kwh') + msg.payload)"}
+    values, [warning] = restore({"k": True, "kwh": 7}, node)
+    assert values == {"k": True, "kwh": 7}
+    assert "kept these context values: 'k'." in warning
+
+
 def test_a_lock_stays_for_a_message_that_is_delivered_again():
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"}) == ({"k": True}, [])
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}

@@ -350,10 +350,23 @@ class _Flow:
         is_choice = node.builtin_type == "switch" or (_is_script(node) and len(node.wires) > 1)
         return [] if is_choice else self._receivers[id]
 
+    def _initializes_a_total(self, take: Write) -> bool:
+        """Return whether a one-time flag also guards the first value of what messages add up."""
+        if not take.branches or any(w.place == take.place and w != take for w in self.writes):
+            return False
+        totals = {w.place for w in self.writes if w.place in w.value.reads and not w.after}
+        return any(
+            write.branches == take.branches and write.place in totals and not write.value.reads
+            for code in (*self._codes.values(), *self._starts.values())
+            for write in code.writes
+        )
+
     def is_only_a_lock(self, lock: Lock, takes: Collection[Write]) -> bool:
         """Return whether no other code sets a lock to its value, or resumes from it at startup."""
         place = lock.take.place
-        return place not in self._resumed and not any(
+        if place in self._resumed or self._initializes_a_total(lock.take):
+            return False
+        return not any(
             write.place == place
             and not (write.after or write.value.step < 0 or write in takes)
             and (write.value.constant is COMPUTED or lock.is_taken(write.value.constant))

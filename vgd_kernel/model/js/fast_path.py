@@ -110,6 +110,7 @@ _SETS_PROPERTY = re.compile(
     rf"|assign\(({_SCOPE}),"
 )
 _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
+_CREATES_GLOBAL = re.compile(r"""\btypeof (\w+)\s*===?\s*['"]undefined['"]\s*\)[\s{]*\1\s*=""")
 _MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|Interval))\b")
 
 
@@ -338,6 +339,9 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
     names = list(map("".join, _SETS_PROPERTY.findall(source)))
     if not re.search(r"\b(?:class|function)\b|[{,]\s*(?:[gs]et )?\w+\([^()]*\)\s*{", source):
         names += re.findall(r"\b(this\.\w+)\s*(?:[-+|?]*=(?!=)|\+\+|--)", source)  # the sandbox
+    names += re.findall(r"\b(globalThis\.\w+)\s*(?:[-+|?]*=(?!=)|\+\+|--)", str(entry.get("func")))
+    declared = re.findall(r"(?:\b(?:let|var)\s|[,(])\s*(\w+)\s*[=,;]", source)
+    names += set(_CREATES_GLOBAL.findall(source)).difference(declared)
     if names := sorted(set(names)):
         yield f"A restart does not restore {', '.join(names)}", "Use get() and set() instead."
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
