@@ -39,6 +39,13 @@ def test_a_value_is_taken_apart(
     assert len({msg["_msgid"] for msg in out}) == len(pieces)
 
 
+def test_times_without_a_zone_get_one_warning(play: Play) -> None:
+    at = pd.Timestamp("2024-07-01 23:30")
+    table = pd.DataFrame({"at": [at], "day": [at.normalize()], "zoned": [at.tz_localize("UTC")]})
+    outcome = play("split", {}, {"payload": table}, {"payload": table})
+    assert str(outcome.events).count('The times in "at" have no zone') == 1
+
+
 def test_a_dataframe_gives_its_rows(play: Play) -> None:
     table = pd.DataFrame({"day": ["mo", "tu"], "price": [1.5, 2]})
     out = play("split", {}, {"payload": table}).outputs[0]

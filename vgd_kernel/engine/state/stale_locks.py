@@ -43,7 +43,7 @@ _CALLERS = frozenset(
 """The core nodes that wait, and whose messages a restart may drop."""
 
 _WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
-_ENDED = "The restart ended what it had started"
+_ENDED = "The restart ended anything that it had started"
 _MAX_NAMES = 20
 
 

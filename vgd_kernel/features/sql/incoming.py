@@ -31,6 +31,7 @@ SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _NESTED_ZONE = re.compile(r"<.*tz=(?!UTC|Etc/UTC|\+00:00)")
 
 WIDEN = 'Change the stored column to DECIMAL or DOUBLE. For a new table, set types in "read table".'
+NO_ORDER = "loses the order of its categories in SQL. Filter or sort by it before this node."
 SHARED_KEYS = (
     'The objects in column "{}" have different keys, and DuckDB gives each all of them, as NULL. '
     "To keep them, create a JSON column first, and fill it with Write to table or placeholders."
@@ -214,6 +215,7 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
         losses = [*_lost_nanoseconds(arrays, dialect), *_widened(own, columns, dialect)]
+        losses += _lost_orders(value)
         if dialect == "duckdb":
             nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
@@ -246,6 +248,13 @@ def _widened(own: Mapping[str, str], types: Mapping[str, str], dialect: str) -> 
     if names := [f'"{x}" ({types[x]})' for x in own if re.match(narrow, own[x])]:
         advice = "use DuckDB and " * (dialect == "sqlite") + "create the table, then append"
         yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}."
+
+
+def _lost_orders(table: Any) -> Iterable[str]:
+    is_frame = hasattr(table, "itertuples")
+    for name, dtype in table.dtypes.items() if is_frame else ():
+        if getattr(dtype, "ordered", False) and not dtype.categories.is_monotonic_increasing:
+            yield f'Column "{name}" {NO_ORDER}'
 
 
 def _lost_nanoseconds(arrays: Mapping[str, Any], dialect: str) -> Iterable[str]:

@@ -16,6 +16,7 @@ from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
 from vgd_kernel.features.sql.incoming import (
     DROPS_NESTED_ZONE,
     NO_NANOSECONDS,
+    NO_ORDER,
     SETS_ZONE,
     SHARED_KEYS,
     Bound,
@@ -407,7 +408,9 @@ class Session:
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
         losses = (x for each in message.tables for x in each.losses if WIDER_TYPES not in x)
-        fetched.warnings.update(x for x in losses if fetched.changed or NO_NANOSECONDS in x)
+        fetched.warnings.update(
+            x for x in losses if fetched.changed or NO_NANOSECONDS in x or NO_ORDER in x
+        )
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)

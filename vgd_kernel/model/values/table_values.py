@@ -53,6 +53,16 @@ def native_rows(value: Any) -> Any:
     ]
 
 
+def naive_columns(value: Any) -> set[str]:
+    """Return the quoted names of the columns whose times of day `native_rows` takes for UTC."""
+    return {
+        f'"{name}"'
+        for name, column in (value.items() if hasattr(value, "itertuples") else ())
+        if re.fullmatch(r"datetime64\[\w+\]", str(column.dtype))
+        and not column.dt.normalize().equals(column)
+    }
+
+
 def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:
     """Return a Series or DataFrame that has row labels as a DataFrame with columns for them.
 

@@ -576,3 +576,12 @@ def test_a_file_that_cannot_be_checked_gets_a_warning(stack, tmp_path):
     )
     call(live, payload={})
     assert "was not checked" in str([line.text for line in live.logs()])
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+def test_ordered_categories_get_a_warning(stack, engine):
+    live = Desk(stack, engine=engine).start("SELECT * FROM payload")
+    level = pd.Categorical(["low"], ["low", "high"], ordered=True)
+    call(live, payload=pd.DataFrame({"level": level, "other": level.as_unordered()}))
+    assert [x.text.split('"')[1] for x in live.logs() if "categories" in x.text] == ["level"]
