@@ -252,8 +252,8 @@ class _Flow:
 
     def follows_wait(self, id: str, restarted: Collection[str]) -> bool:
         """Return whether a node's message may return to it, as a reset, through an ended wait."""
-        loop = set(reachable([id], self._receivers.__getitem__)[1:])
-        loop &= set(reachable([id], self._senders.__getitem__))
+        upstream = reachable([id], self._senders.__getitem__)
+        loop = set(reachable([id], self._receivers.__getitem__)[1:]).intersection(upstream)
         return any(self._codes[each].waits for each in loop.intersection(restarted))
 
     def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
