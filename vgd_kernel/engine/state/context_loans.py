@@ -105,6 +105,7 @@ class Loans:
             "context.take": self._take,
             "context.save": self.save,
             "context.inexact": self._warn_inexact,
+            "context.large": self._warn_large,
             "context.overlap": self._warn_overlap,
             "context.share": self._share,
             "context.sharing": lambda: self._contexts.states.get(RUN, {}).get("sharing", []),
@@ -119,6 +120,13 @@ class Loans:
                 "prototypes, links between dates or buffers, and properties added to them are "
                 "lost. Set it in On Start if that matters."
             )
+
+    def _warn_large(self, scope: ScopeId, key: str, objects: int) -> None:
+        self._contexts.warn(
+            f"{key!r} in the context of {self._contexts.describe(scope)} has over {objects:,} "
+            "objects. Each copy of it for crash recovery delays the messages and timers of all "
+            "tabs. If timing matters, keep this data in a database."
+        )
 
     def _warn_overlap(self, *keys: tuple[str, ScopeId, str]) -> None:
         self._contexts.inexact.update((name, scope, key) for name, scope, key in keys)

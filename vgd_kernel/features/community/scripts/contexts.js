@@ -31,6 +31,9 @@ const [RECENT_KEYS, RECENT_BYTES] = [16, 4096];
 /** Keys that share an object are saved together, unless one that is not due has more bytes. */
 const SHARING_BYTES = 65536;
 
+/** Saving a value with more objects blocks the process noticeably. */
+const MANY_OBJECTS = 25000;
+
 const stores = new Map();
 const unsaved = new Set();
 /** Keys with objects, which code that still has them can change without a `get`; newest last. */
@@ -42,7 +45,7 @@ const restored = new WeakSet();
 /** The key in which each object was last seen, and the keys that may have objects in common. */
 let holders = new WeakMap();
 let sharing = new Set();
-/** The keys that had each date, or a view of each ArrayBuffer, when they were saved. */
+/** The keys that had a view of each ArrayBuffer when they were saved. */
 const users = new WeakMap();
 let journal;
 let journalBytes = 0;
@@ -116,15 +119,18 @@ function examine(object) {
     key.isExact &&= isRestorable(object);
   if (other !== key) holders.set(object, key);
   if (other && other !== key && !isAtom(object)) sharing.add(other).add(key);
-  if (!isView && !types.isDate(object)) return;
-  const [memory, start, size] = isView
-    ? [object.buffer, object.byteOffset, object.byteLength]
-    : [object, 0, 1];
+  key.objects++;
+  if (types.isDate(object)) {
+    if (other?.dates.has(object) && !unsaved.has(other)) key.overlaps(other);
+    key.dates.add(object);
+  }
+  if (!isView) return;
+  const { buffer: memory, byteOffset: start, byteLength: size } = object;
   if (!key.spans.has(memory)) key.spans.set(memory, []);
   if (size) key.spans.get(memory).push({ key, object, start, end: start + size });
 }
 
-/** Report the dates and views that overlap, because a restart separates them. */
+/** Report the views that overlap, because a restart separates them. */
 function reportOverlaps(spans) {
   let last;
   for (const span of spans.sort((a, b) => a.start - b.start)) {
@@ -165,7 +171,10 @@ class Key {
   isExact = true;
   hasWarned = false;
   hasOverlap = false;
-  /** What it had of each date and ArrayBuffer at the last save. */
+  wasLarge = false;
+  /** At the last save: its number of objects, its dates, and its parts of each ArrayBuffer. */
+  objects = 0;
+  dates = new Set();
   spans = new Map();
 
   constructor(scope, name, isAway) {
@@ -220,6 +229,12 @@ class Key {
     border.notify('context.overlap', ...[other, this].map(key => [...key.scope.place, key.name]));
   }
 
+  forgetObjects() {
+    this.objects = 0;
+    this.dates.clear();
+    this.spans.clear();
+  }
+
   moveLast() {
     this.isNew = true;
     this.scope.keys.delete(this.name);
@@ -247,12 +262,16 @@ class Key {
     const { isExact: wasExact, isNew } = this;
     this.isNew = false;
     if (isNew) this.digest = '';
-    this.spans.clear();
+    this.forgetObjects();
     if (this.hasChanged(examine)) {
       this.changedAt = this.savedAt;
       codec.withSubclasses(() => border.notify('context.save', ...this.record, isNew));
     }
     findOverlaps(this);
+    if (this.objects > MANY_OBJECTS && !this.wasLarge) {
+      this.wasLarge = true;
+      border.notify('context.large', this.scope.place[1], this.name, MANY_OBJECTS);
+    }
     if (wasExact && !this.isExact && !this.isLive)
       border.notify('context.inexact', ...this.scope.place, this.name);
     if (isShared) this.isAway = true;
@@ -416,7 +435,7 @@ function dropRemoved() {
     save([...unsaved].filter(key => key.scope === scope));
     for (const key of scope.keys.values()) {
       exposed.delete(key);
-      key.spans.clear();
+      key.forgetObjects();
     }
     lent.delete(id);
     scopes.delete(scope.id);

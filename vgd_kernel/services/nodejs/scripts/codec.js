@@ -15,6 +15,8 @@ const MAX_BYTES = 256 * 2 ** 20;
 const [FIRST_MS, LAST_MS] = [-62135596800000, 253402300799999]; // Python's years 1 to 9999
 const HIDDEN = ['name', 'message', '[cause]'];
 const ERRORS = { EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError };
+const { isDate, isMap, isNativeError, isRegExp, isSet, isTypedArray } = types;
+const BUILT_IN = [Array.isArray, isDate, isMap, isNativeError, isRegExp, isSet, isTypedArray];
 
 /** The key of a function that holds Python's handle; message clones share functions. */
 const TICKET = Symbol('python');
@@ -23,6 +25,7 @@ const TICKET = Symbol('python');
 class PythonObject {}
 
 const lent = new Map();
+const nativePrototypes = new WeakSet([Array.prototype, Buffer.prototype]);
 const collected = [];
 const tickets = new FinalizationRegistry(number => {
   collected.push(number);
@@ -58,14 +61,14 @@ const staysWhole = value =>
 
 /** Whether an object is of a built-in type that Python can store, but has another prototype. */
 function isSubclassed(value, prototype) {
-  const isBuiltIn =
-    Array.isArray(value) ||
-    value instanceof Error ||
-    ['Date', 'Map', 'NativeError', 'RegExp', 'Set', 'TypedArray'].some(x => types[`is${x}`](value));
-  if (!isBuiltIn || prototype === Array.prototype || prototype === Buffer.prototype) return false;
+  if (nativePrototypes.has(prototype)) return false;
+  const isBuiltIn = value instanceof Error || BUILT_IN.some(test => test(value));
+  if (!isBuiltIn) return false;
   const type = prototype && Object.hasOwn(prototype, 'constructor') && prototype.constructor;
   if (type?.prototype !== prototype || type.name === 'AggregateError') return true;
-  return !Function.prototype.toString.call(type).endsWith('{ [native code] }'); // of any realm
+  if (!Function.prototype.toString.call(type).endsWith('{ [native code] }')) return true;
+  nativePrototypes.add(prototype); // each realm has its own
+  return false;
 }
 
 /** The names of inherited getters. They are not called, because that may have effects. */
