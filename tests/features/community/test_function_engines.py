@@ -101,8 +101,19 @@ async def test_clearing_a_key_repairs_a_map_that_was_saved_as_an_object(make_pal
         assert LiveFrames(flow.run, ValueCache()).next_frame()["engines"]["f"]["reason"]
         assert "is not a function" in (await flow.ask("f"))[0]["error"]["message"]
         clear = context_questions(lambda: flow.run, ValueCache())["context.clear"]
-        assert clear(["seen"]) == ["seen"]
+        assert clear(["seen", "f/total", "global/total"]) == ["seen"]
         assert (await flow.ask("f", topic="a"))[0]["payload"] == [1, 7, "a"]
+        assert clear(["t/total"]) == ["total"]
+
+
+@pytest.mark.asyncio
+async def test_a_context_value_that_is_slow_to_copy_is_named_once(make_palette):
+    code = "this.flow.set('rows', Array.from({length: 30000}, (_, i) => ({i}))); return msg"
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        for _ in range(2):
+            await flow.ask("f")
+            flow.run.contexts.update()
+    assert sum("'rows'" in line and "over 25,000 objects" in line for line in flow.log) == 1
 
 
 @pytest.mark.asyncio

@@ -185,11 +185,15 @@ def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str
         return read(scope, store)
 
     def clear(keys: list[str]) -> list[str]:
-        """Delete these keys, or else all, from every scope and store; return the deleted ones."""
+        """Delete these keys, or else all, and return the deleted ones.
+
+        ``ID/KEY`` names a key of one tab, one node or ``global``; a plain key is in any scope.
+        """
         deleted = set()
         for store in run().contexts.stores.values():
             for scope in tuple(store.last_known):
-                for key in [key for key in store.keys(scope) if key in keys or not keys]:
+                names = {key.removeprefix(f"{scope.partition(':')[0]}/") for key in keys}
+                for key in [key for key in store.keys(scope) if key in names or not keys]:
                     store.claim(scope, key)
                     store.put(scope, key, UNDEFINED)
                     deleted.add(str(key))

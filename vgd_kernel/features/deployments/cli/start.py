@@ -23,7 +23,8 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     )  # fmt: skip
     parser.add_argument(
         "--clear-context", action="extend", nargs="*", metavar="KEY",
-        help="delete these context values, or all of them, and restart the deployment's nodes",
+        help="delete these keys, or all, from every context and restart the deployment's nodes; "
+        "ID/KEY deletes only that of one tab or node",
     )  # fmt: skip
 
 
