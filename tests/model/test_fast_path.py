@@ -246,3 +246,8 @@ def test_a_core_node_before_a_function_can_differ_too(node, code, expected):
 def test_a_property_of_the_sandbox_is_named_as_lost_in_a_restart(code, is_lost):
     texts = [text for text, _ in restart_losses({"id": "f", "type": "function", "func": code})]
     assert texts == ["A restart does not restore this.n"] * is_lost
+
+
+def test_a_property_that_is_set_through_an_alias_of_a_context_is_named():
+    ((text, _),) = restart_losses(tab("const c = context; c.n++; msg.c.m = 1")[0])
+    assert text == "A restart does not restore context.n"

@@ -109,6 +109,7 @@ _SETS_PROPERTY = re.compile(
     rf"""(?<!['"])({_SCOPE}(?:\.[\w$]+|\[[^\[\]]*\]))[\w$.]*\s*(?:[-+*/|?]{{0,2}}=(?![=>])|\+\+|--)"""
     rf"|assign\(({_SCOPE}),"
 )
+_NAMES_SCOPE = re.compile(rf"(?<![\w$.])(\w+)\s*=\s*({_SCOPE})\s*[;,\n]")
 _USES_KEY = re.compile(rf"""{_SCOPE}\.[gs]et\(\s*['"`](\w+)(?!\w|['"`],\s*set(?:Time|Inter))""")
 _CREATES_GLOBAL = re.compile(r"""\btypeof (\w+)\s*===?\s*['"]undefined['"]\s*\)[\s{]*\1\s*=""")
 _MAY_KEEP = re.compile(rf"{_SCOPE}\b|\b(?:this|typeof|await|then|set(?:Timeout|Interval))\b")
@@ -336,6 +337,8 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
     """
     source = "\n".join(str(entry.get(code) or "") for code in _CODES if _is_javascript(entry))
     source = re.sub(r"""\[['"](\w+)['"]\]""", r".\1", source)
+    for alias, scope in _NAMES_SCOPE.findall(source):
+        source = re.sub(rf"(?<![\w$.]){alias}(?=[.[])", scope, source)
     names = list(map("".join, _SETS_PROPERTY.findall(source)))
     if not re.search(r"\b(?:class|function)\b|[{,]\s*(?:[gs]et )?\w+\([^()]*\)\s*{", source):
         names += re.findall(r"\b(this\.\w+)\s*(?:[-+|?]*=(?!=)|\+\+|--)", source)  # the sandbox

@@ -123,6 +123,11 @@ class ObjectValue(dict[str, Any]):
     def is_array(self) -> bool:
         return self.kind.endswith("Array")
 
+    def __repr__(self) -> str:
+        if self.kind in ("map", "set"):
+            return f"{self.kind.title()}({self.for_display()!r})"
+        return str(self.text()) if self.kind in ("date", "regexp") else super().__repr__()
+
     def __setitem__(self, key: str, value: Any) -> None:
         self.own_text = self.own_json = None
         super().__setitem__(key, value)
