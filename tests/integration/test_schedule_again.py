@@ -295,10 +295,12 @@ def test_updating_a_deployment_computes_its_table_again(session, tmp_path, caplo
         large.configure(vgd.col("qty") > 20)
         ask(flow, "copies.update", kind="deployment", id="orders")
         wait_until(lambda: result.read_text().split() == ["qty", "30"])
-        assert 'kind="flows"' not in caplog.text
+        assert 'kind="full"' not in caplog.text
         large.configure(vgd.col("qty") > 0)
         flow.deploy()
-        assert 'kind="flows"' in caplog.text
+        assert 'kind="full"' in caplog.text
+        flow.deploy(kind="full")
+        wait_until(lambda: result.read_text().split() == ["qty", "10", "20", "30"])
     finally:
         deployment.remove()
 

@@ -192,7 +192,10 @@ class FlowDeployments(BaseFlow):
         )  # fmt: skip
         notes = [deployed.get("folder_note"), *deployed.get("warnings", ())]
         if kind == "nodes" and deployed["revision"] > 1 and restart_kind(self) != kind:
-            notes.append('Unchanged nodes keep their tables; kind="flows" reads them again.')
+            notes.append(
+                "Unchanged nodes do not read their tables again, so results may be those of the "
+                'earlier revision. To compute them now, deploy with kind="full".'
+            )
         for note in filter(None, notes):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)
         if self._backend is not None and isinstance(self._backend.hosting, DeploymentView):
