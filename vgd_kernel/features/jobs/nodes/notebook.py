@@ -42,6 +42,9 @@ class Notebook(Node):
     run the flow. The others wait for all the branches that lead to them, except branches that were
     not taken. Independent triggers, such as two webhooks, start a notebook separately.
 
+    Each notebook runs on the kernel that it was saved with, so steps can use different conda or
+    virtual environments. That kernel must be installed where the flow runs.
+
     **Input**: the parameters (the notebook's cell tagged `parameters`) come from the form,
     otherwise by name from `payload`, otherwise from the results of earlier notebooks.
     `msg.notebook` may name another notebook.
