@@ -12,7 +12,15 @@ import datetime
 import math
 import operator
 import re
-from typing import Any
+from collections.abc import Iterator
+from typing import Any, Literal
+
+_AS_UTC = (
+    'The times in "{}" have no zone, so the rows have them as UTC. If they are local times, first '
+    'set their zone with "dates and text".'
+)
+_NO_NANOSECONDS = 'The times in "{}" lose their nanoseconds in rows. Convert them to text first.'
+_NO_TYPE = 'Column "{}" is {}, which rows do not record, so a table made of them gets another type.'
 
 
 def native_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> Any:
@@ -29,7 +37,7 @@ def native_value(value: Any, *, zone: datetime.tzinfo | None = datetime.UTC) -> 
     elif home == "pandas":
         match type(value).__name__:
             case "Timestamp":
-                own = value.to_pydatetime()
+                own = value.to_pydatetime(warn=False)
             case "NaTType" | "NAType":
                 own = None
     if own is not value and isinstance(own, datetime.datetime) and own.tzinfo is None:
@@ -53,14 +61,23 @@ def native_rows(value: Any) -> Any:
     ]
 
 
-def naive_columns(value: Any) -> set[str]:
-    """Return the quoted names of the columns whose times of day `native_rows` takes for UTC."""
-    return {
-        f'"{name}"'
-        for name, column in (value.items() if hasattr(value, "itertuples") else ())
-        if re.fullmatch(r"datetime64\[\w+\]", str(column.dtype))
-        and not column.dt.normalize().equals(column)
-    }
+def row_losses(value: Any, reported: set[str]) -> Iterator[tuple[str, Literal["info", "warn"]]]:
+    """Yield a log line and its level for each change by `native_rows` that is not yet reported."""
+    if not hasattr(value, "itertuples"):
+        return
+    levels = (value.index.get_level_values(at) for at, x in enumerate(value.index.names) if x)
+    for name, column in (*((x.name, x.to_series()) for x in levels), *value.items()):
+        kind = str(column.dtype)
+        is_naive = re.fullmatch(r"datetime64\[\w+\]", kind)
+        changes = {
+            _AS_UTC: is_naive and not column.dt.normalize().equals(column),
+            _NO_NANOSECONDS: kind.startswith("datetime64[ns") and column.dt.nanosecond.any(),
+            _NO_TYPE: re.match(r"(?i)uint|(int|float)(8|16|32)|category|\w+64\[m?s", kind),
+        }
+        for template, applies in changes.items():
+            if applies and (text := template.format(name, kind)) not in reported:
+                reported.add(text)
+                yield text, "info" if template is _NO_TYPE else "warn"
 
 
 def labeled_table(value: Any, *, keeps_numbers: bool = False) -> Any:

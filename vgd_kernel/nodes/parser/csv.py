@@ -13,6 +13,7 @@ from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import parse_float, type_name
+from vgd_kernel.model.values.table_values import row_losses
 from vgd_kernel.nodes.parser._csv_reader import (
     BAD_TEMPLATE,
     CsvInput,
@@ -161,6 +162,7 @@ class Csv(Node):
             return None
         source = CsvInput(ctx, options, reader, one=self.multi == "one")
         persist_state(ctx, source, reader, writer)
+        reported: set[str] = set()
 
         def receive(msg: Message) -> None:
             if rfc:
@@ -177,6 +179,9 @@ class Csv(Node):
             elif type_name(value) == "object":
                 parts = msg.get("parts")
                 continues = isinstance(parts, Mapping) and (parts.get("index") or 0) > 0
+                for text, level in row_losses(value, reported):
+                    if level == "warn":  # CSV has no types anyway
+                        ctx.log(text, level=level)
                 writer.write(msg, continues=continues)
                 ctx.send(msg)
             else:

@@ -28,7 +28,7 @@ from vgd_kernel.model.js.text import code_units, from_code_units
 from vgd_kernel.model.js.values import in_order, parse_float, type_name
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.table_values import naive_columns, native_list
+from vgd_kernel.model.values.table_values import native_list, row_losses
 from vgd_kernel.model.values.typed_inputs import (
     compile_input,
     compile_target,
@@ -166,13 +166,8 @@ class Split(Node):
 
         def receive(msg: Message) -> None:
             value = native_list(whole := get(msg))
-            if value is not whole and (names := naive_columns(whole) - reported):
-                reported.update(names)
-                ctx.log(
-                    f"The times in {', '.join(sorted(names))} have no zone, so the rows have them "
-                    'as UTC. If they are local times, first set their zone with "dates and text".',
-                    level="warn",
-                )
+            for text, level in row_losses(whole, reported) if value is not whole else ():
+                ctx.log(text, level=level)
             if value is UNDEFINED:
                 return
             msg["parts"] = {"parts": msg["parts"]} if "parts" in msg else {}

@@ -4,6 +4,7 @@ import math
 from collections.abc import Callable
 from typing import Any
 
+import pandas as pd
 import pytest
 
 from vgd_kernel.features.tables.nodes import _frames
@@ -83,3 +84,19 @@ def test_what_is_no_such_table_is_an_error(
 def test_an_unknown_column_type_is_refused(play: Play) -> None:
     with pytest.raises(NodeConfigError, match="types"):
         play("dataframe", {"types": "price: money"}, {})
+
+
+@pytest.mark.parametrize(
+    ("type", "config"),
+    [
+        ("dataframe", {"mode": "rows"}),
+        ("dataframe", {"mode": "collect"}),
+        ("split", {}),
+        ("csv", {}),
+    ],
+)
+def test_what_rows_lose_is_logged_once(play, type, config):
+    table = pd.DataFrame({"at": [pd.Timestamp(1)], "n": pd.array([1], "int16")}).set_index("at")
+    events = str(play(type, config, {"payload": table}, {"payload": table}).events)
+    texts = '"at" have no zone', '"at" lose their nanoseconds', '"n" is int16'
+    assert list(map(events.count, texts)) == [1, 1, type != "csv"]

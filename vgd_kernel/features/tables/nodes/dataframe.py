@@ -32,7 +32,7 @@ from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, t
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.table_values import native_rows
+from vgd_kernel.model.values.table_values import native_rows, row_losses
 
 _STATUS_INTERVAL = 1000
 """The status is updated for each message up to this count, then at its multiples."""
@@ -129,12 +129,15 @@ class DataFrame(Node):
 
         if self.mode == "collect":
             return self._collector(ctx, path, lambda msg, rows: put(msg, shaped(rows)))
-        convert: Callable[[Any], Any] = shaped
-        if self.mode == "rows":
-            convert = lambda value: native_rows(shaped(value))  # noqa: E731 - one of two
+        reported: set[str] = set()
 
         def receive(msg: Message) -> None:
-            put(msg, convert(paths.get(msg, path)))
+            value = shaped(paths.get(msg, path))
+            if self.mode == "rows":
+                for text, level in row_losses(value, reported):
+                    ctx.log(text, level=level)
+                value = native_rows(value)
+            put(msg, value)
             send(msg)
 
         return receive
@@ -145,6 +148,7 @@ class DataFrame(Node):
         limit, state, send = number(self.count), ctx.state, ctx.send
         advice = "Set msg.complete on the last message."
         warn_of_leftovers(ctx, lambda: len(state.get("rows", ())), "row", advice)
+        reported: set[str] = set()
 
         def receive(msg: Message) -> None:
             if "reset" in msg:
@@ -154,6 +158,8 @@ class DataFrame(Node):
             rows = state.setdefault("rows", [])
             value = paths.get(msg, path)
             if value is not UNDEFINED:
+                for text, level in row_losses(value, reported):
+                    ctx.log(text, level=level)
                 rows.extend(rows_of(value))
                 state["messages"] = state.get("messages", 0) + 1
             received = state.get("messages", 0)
