@@ -25,7 +25,7 @@ import duckdb
 import numpy as np
 import pyarrow
 
-from vgd_kernel.features.sql.duckdb_files import MAY_READ_FILE, dropped_times
+from vgd_kernel.features.sql.duckdb_files import MAY_READ_FILE, dropped_times, file_views
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import NUMERIC, SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
@@ -75,6 +75,7 @@ Rows = Sequence[Sequence[Any]]
 
 
 SOURCE = "vgd_rows"
+_MAY_READ_VIEW = re.compile(rf"(?i)(?<!delete )\b(from|join|using)\b(?!\s+(payload|{SOURCE})\b)")
 
 _SCALARS = (int, float, str, bytes, date, time_of_day, timedelta, Decimal)
 _ROW_BY_ROW = frozenset({"select", "from", "default", "complete"})
@@ -186,6 +187,10 @@ class DuckDriver:
             if self._database.output != "rows":
                 relation = self._connection.sql(text, params=values)
                 declared, table = list(map(str, relation.types)), relation.to_arrow_table()
+                for at in (at for at, type in enumerate(relation.types) if type.id == "enum"):
+                    own = table.field(at)
+                    ordered = pyarrow.dictionary(own.type.index_type, own.type.value_type, True)
+                    table = table.set_column(at, own.name, table[at].cast(ordered))
                 declared = ["UUID" if _NESTED_UUID.search(type) else type for type in declared]
                 declared = [_ARROW_MARKERS.get(type, type) for type in declared]
                 return Fetched(table.column_names, table, declared=declared)
@@ -206,8 +211,12 @@ class DuckDriver:
                 fetched = Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
             if fetched.changed:
                 fetched.warnings.update(self._nested_changes(statement, arguments))
-            if (fetched.changed or kind in ("COPY", "CREATE")) and MAY_READ_FILE.search(text):
-                fetched.warnings.update(dropped_times(cursor, text, values, self._types()))
+            if fetched.changed or kind in ("COPY", "CREATE"):
+                views = file_views(cursor, text) if _MAY_READ_VIEW.search(text) else []
+                if views or MAY_READ_FILE.search(text):
+                    fetched.warnings.update(
+                        dropped_times(cursor, text, values, self._types(), views)
+                    )
             return fetched
         return Fetched(columns, rows, declared=declared)
 

@@ -22,6 +22,9 @@ _FILE = re.compile(
 )
 """A reader's call without its closing parenthesis, a possible path, or text to skip."""
 
+_VIEW = re.compile(r'(?s)^(?:"[^"]*"|[^"(])*?(\(.*?\))? AS (.*);\s*')
+"""A view's definition as DuckDB lists it, with its column names and its query."""
+
 _EXAMPLES = r"""FROM (FROM {} SELECT if(contains(COLUMNS(*)::TEXT, ':'), COLUMNS(*)::TEXT, NULL))
     SELECT [max(regexp_extract(COLUMNS(*), '^[\d/.-]+[T ][0:.]*[1-9].*')),
         max(regexp_extract(COLUMNS(*), '^[\d/.-]+[T ][\d:. ]+[-+ZU].*')),
@@ -34,10 +37,29 @@ _UNCHECKED = (
 )
 
 
+def file_views(connection: Any, sql: str) -> list[str]:
+    """Return the queries of the views in a statement that read files, even through other views."""
+    listing = "SELECT lower(view_name), sql FROM duckdb_views() WHERE NOT internal"
+    views = dict(connection.execute(listing).fetchall())
+
+    def reads_file(name: str, others: set[str]) -> bool:
+        inner = others.intersection(words_of(views[name], "duckdb")) - {name}
+        return bool(MAY_READ_FILE.search(views[name])) or any(
+            reads_file(x, others - {name}) for x in inner
+        )
+
+    names = (x for x in views.keys() & words_of(sql, "duckdb") if reads_file(x, {*views}))
+    return [_VIEW.sub(r"FROM (\2) v\1", views[name]) for name in names]
+
+
 def dropped_times(
-    connection: Any, sql: str, values: Sequence[Any], tables: Mapping[str, Mapping[str, str]]
+    connection: Any,
+    sql: str,
+    values: Sequence[Any],
+    tables: Mapping[str, Mapping[str, str]],
+    views: Sequence[str],
 ) -> Iterator[str]:
-    """Read a statement's files again, and check examples of their times like an incoming table."""
+    """Reread a statement's files and `file_views`, and check their times like an incoming table."""
     words = words_of(sql, "duckdb")
     if words[0] == "create" and "table" not in words[:5]:  # a view stores nothing
         return
@@ -46,6 +68,7 @@ def dropped_times(
     sql = "".join(" " if x[:2] in ("--", "/*") else x for x in tokens_of(sql, "duckdb")).strip()
     is_copy = words[0] == "copy" and "to" not in words
     sql = re.sub(r"(?is)^create\b.*?(\S+)\s+as\b", r"INSERT INTO \1 BY NAME ", sql)
+    sources = [(f"({query}", sql, dict[str, Any]()) for query in views]
     for match in _FILE.finditer(sql):
         if not (match[1] or (match[2] and (is_copy or MAY_READ_FILE.search(match[2])))):
             continue
@@ -57,6 +80,8 @@ def dropped_times(
             insert = f"INSERT INTO {sql[4 : match.start()]} {'BY NAME' * (format == 'json')} FROM f"
         if call.lower().startswith("read_csv") and "all_varchar" not in call.lower():
             call += ", all_varchar = true"
+        sources.append((call, insert, arguments))
+    for call, insert, arguments in sources:
         # an error on the statement's own connection would abort its transaction
         cursor = connection.cursor()
         try:

@@ -214,6 +214,7 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
+        arrays = {column: _in_microseconds(array) for column, array in arrays.items()}
         losses = [*_lost_nanoseconds(arrays, dialect), *_widened(own, columns, dialect)]
         losses += _lost_orders(value)
         if dialect == "duckdb":
@@ -335,14 +336,20 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
             array = array.cast(array.type.value_type if has_type else pyarrow.string())
         if array.type == pyarrow.float16():  # no database has it
             array = array.cast(pyarrow.float32())
-        if re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):
-            zone = getattr(array.type, "tz", None)  # DuckDB would scale the filler of a NULL too
-            array = array.cast(pyarrow.timestamp("us", zone) if zone else pyarrow.duration("us"))
         is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"
         if is_unsigned and any(x and x >= 2**63 for x in array.to_pylist()):  # BIGINT has a sign
             array = array.cast(pyarrow.decimal128(20, 0))
         arrays[str(name)] = array
     return arrays
+
+
+def _in_microseconds(array: Any) -> Any:
+    import pyarrow
+
+    if not re.match(r"(duration|timestamp(?=.*tz=))\[m?s\b", str(array.type)):
+        return array
+    zone = getattr(array.type, "tz", None)  # DuckDB would scale the filler of a NULL too
+    return array.cast(pyarrow.timestamp("us", zone) if zone else pyarrow.duration("us"))
 
 
 def _sql_type(type: Any, dialect: str) -> str:

@@ -25,7 +25,9 @@ _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 WIDER_TYPES = "These columns have a wider type than their source: "
 """The start of a notice that is passed with the warnings, but logged as information."""
 
-_UNCOMPARED = re.compile(r"int64|double|null|timestamp|duration|.*(string|binary|interval|<.*:)")
+_UNCOMPARED = re.compile(
+    r"int64|double|null|timestamp|duration\[[un]s|.*(string|binary|interval|<.*:)"
+)
 """Arrow types that every engine keeps, or whose changes have their own warnings."""
 
 RETURNED_AS = " is returned as "
@@ -227,7 +229,7 @@ class Fetched:
 
 def _type_name(kind: Any) -> str:
     """Return one spelling for a type of Arrow, pandas or SQL."""
-    name = re.sub(r"\[.*|128| real| |extension<arrow\.|>", "", str(kind).lower())
+    name = re.sub(r"(?<!duration)\[.*|128| real| |extension<arrow\.|>", "", str(kind).lower())
     aliases = {"float": "float32", "double": "float64", "boolean": "bool"}
     return aliases.get(name, name.replace("numeric", "decimal"))
 

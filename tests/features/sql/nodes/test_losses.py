@@ -585,3 +585,41 @@ def test_ordered_categories_get_a_warning(stack, engine):
     level = pd.Categorical(["low"], ["low", "high"], ordered=True)
     call(live, payload=pd.DataFrame({"level": level, "other": level.as_unordered()}))
     assert [x.text.split('"')[1] for x in live.logs() if "categories" in x.text] == ["level"]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("rows", [0, 2])
+def test_an_enum_keeps_its_order(stack, rows):
+    sql = f"SELECT unnest(['high', 'low'])::ENUM('low', 'high') c LIMIT {rows}"
+    cells = Desk(stack, engine="duckdb").rows(sql, {}, output="dataframe")["c"]
+    assert cells.cat.ordered
+    assert list(cells.sort_values()) == ["low", "high"][:rows]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+def test_a_finer_unit_of_durations_is_logged(stack, engine):
+    live = Desk(stack, engine=engine).start("SELECT * FROM payload", output="dataframe")
+    call(live, payload=pa.table({x: pa.array([1], pa.duration(x)) for x in ("s", "us")}))
+    [line] = live.logs()
+    assert ': "s" (was duration[s]).' in line.text
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(("view", "count"), [("visits", 1), ("renamed", 1), ("dated", 0)])
+def test_a_file_behind_a_view_is_checked(stack, tmp_path, view, count):
+    (tmp_path / "v.csv").write_text("seen\n2024-03-03 08:15:00\n")
+    setup = """CREATE TABLE t (seen DATE); CREATE VIEW visits AS FROM 'v.csv';
+        CREATE VIEW renamed (x) AS FROM visits;
+        CREATE VIEW dated AS FROM visits SELECT seen::DATE"""
+    live = Desk(stack, engine="duckdb", setup=setup).start(f"INSERT INTO t FROM {view}")
+    assert "error" not in call(live, payload={})
+    assert ["drops the time of day" in x.text for x in live.logs()] == [True] * count
+
+
+@pytest.mark.integration
+def test_a_map_comes_back_from_postgresql(stack, url):
+    maps = pa.array([[("a", 1)], [], None], pa.map_(pa.string(), pa.int64()))
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    frame = desk.rows("SELECT * FROM payload", pa.table({"m": maps}), output="dataframe")
+    assert to_arrow(frame)["m"].combine_chunks() == maps
