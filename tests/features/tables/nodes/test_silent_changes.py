@@ -11,6 +11,7 @@ from pathlib import Path
 import pandas as pd
 import pyarrow as pa
 import pytest
+from patience import PATIENCE_S
 from pyarrow import parquet
 from typed_tables import COLUMNS, comparable
 
@@ -18,7 +19,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._formats.writing import Style, change_notes, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     as_declared,
     as_objects,
@@ -633,3 +634,72 @@ def test_adding_two_text_columns_gets_a_warning(formula, count):
 )
 def test_cells_that_become_text_in_excel_get_a_warning(cell, count):
     assert str(stored({"a": [cell, None, cell]}, "t.xlsx")).count("are text in Excel") == count
+
+
+@pytest.mark.parametrize("amounts", [[], [Decimal("0.5")], [Decimal("999.5")]])
+def test_a_product_with_38_places_has_one_type_whatever_its_size(amounts):
+    columns = {
+        "a": pa.array(amounts, pa.decimal128(12, 2)),
+        "x": pa.array([Decimal("0.5")] * len(amounts), pa.decimal128(38, 18)),
+    }
+    for formula, count in (("a * x * x", 1), ("round(a * x * x, 18)", 0)):
+        cells, warnings = calculated(formula, **columns)
+        assert (cells.type, len(warnings)) == (pa.decimal128(38, 18), count)
+        assert cells.to_pylist() == [each / 4 for each in amounts]
+
+
+def test_text_without_values_says_how_to_get_one_type_of_number():
+    texts = pa.array(["7"])
+    assert '"result" has no values' in calculated("number(s)", s=texts[:0])[1][0]
+    for rows in (texts, texts[:0]):
+        cells, warnings = calculated("number(s) * 1.0", s=rows)
+        assert (cells.type, warnings) == (pa.float64(), [])
+
+
+def test_over_names_the_window_node():
+    with pytest.raises(Exception, match='"window" node'):
+        calculated("x / sum(x) over (partition by g)", x=[1])
+
+
+@pytest.mark.parametrize("rows", [0, 3])
+def test_a_dictionary_that_became_text_is_logged(rows):
+    cells = pa.array([" a", None, "a"][:rows], pa.string()).dictionary_encode()
+    frame = from_arrow(pa.table({"c": cells}))
+    trimmed, _ = installed().get("clean table")(rules=[{"action": "trim"}]).apply(frame)
+    assert not list(change_notes(frame, "parquet"))
+    assert '"c" was read as a dictionary' in next(change_notes(trimmed, "parquet"))
+
+
+@pytest.mark.parametrize(
+    ("suffix", "first", "same", "other"),
+    [
+        ("csv", "c,v\n+49,1\n-1,1\n", "c,v\n49,1\n", "c,v\n48,1\n"),
+        ("jsonl", '{"c": 0.10000000000000001}', '{"c": 0.1}', '{"c": 0.2}'),
+    ],
+)
+def test_signs_and_digits_that_merge_across_files_get_a_warning(suffix, first, same, other):
+    (warning,) = read(first, same, suffix=suffix).warnings
+    assert 'With the other files, column "c"' in warning
+    assert not read(first, other, suffix=suffix).warnings
+
+
+def test_excel_names_both_losses_of_a_zoned_time():
+    zone, digits = stored({"t": pa.array([1], pa.timestamp("us", "UTC"))}, "t.xlsx")
+    assert ("time zones" in zone, "microseconds" in digits) == (True, True)
+
+
+@pytest.mark.parametrize("keeps_types", [False, True])
+def test_a_removed_apostrophe_is_logged(keeps_types):
+    (note,) = read("c,v\n'-x,1\n", keeps_types=keeps_types).notes
+    assert '"c" lost the apostrophe' in note
+
+
+@pytest.mark.parametrize(
+    ("name", "note"), [("o.csv", '"s" got an apostrophe'), ("o.parquet", '"d" has decimals')]
+)
+def test_added_apostrophes_and_inferred_decimals_are_logged(name, note):
+    flow = Flow()
+    flow.notebook_variable(pd.DataFrame({"s": ["-x"], "d": [Decimal("-1.5")]})).write_table(name)
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert [(x.level, note in x.text) for x in run.logs() if x.node] == [("info", True)]

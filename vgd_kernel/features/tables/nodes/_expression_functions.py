@@ -200,7 +200,7 @@ def _fixed(scope: Scope, role: str, value: Value) -> str:
     fixed = value.constant
     if role in _COUNTS:
         minimum = {"digits": -15, "start": 1, "count": 1}[role]
-        maximum = 15 if role == "digits" else _MAX_COUNT
+        maximum = 22 if role == "digits" else _MAX_COUNT  # 1e22 is the last exact power of ten
         if type(fixed) is not int or not minimum <= fixed <= maximum:
             advice = f"Use an integer from {minimum} to {maximum:,}."
             raise scope.wrong(f"Invalid {role} argument", advice, value.span)

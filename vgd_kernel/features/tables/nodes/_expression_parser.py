@@ -316,6 +316,10 @@ class _Parser:
             advice = "Use number(x), text(x) or date(x)."
             raise wrong(f"Unknown function {text}", advice, self._field, span)
         items, closing = self._list()
+        if self._is_next("over"):
+            raise self._unexpected(
+                'Use the "window" node for groups, or sum(x) or running_sum(x) for all rows.'
+            )
         return Syntax("call", text.lower(), items, (span[0], closing[1]))
 
     def _list(self) -> tuple[tuple[Syntax, ...], Span]:

@@ -103,11 +103,12 @@ class AddColumn(TableStep):
     expression: ExpressionText = text_field("", title="Expression")
 
     def write(self, table: Table) -> Iterator[str]:
+        is_conversion = False
         if self.mode == "calculate":
             value, divides = self._calculated(table), self.operator == "/"
         elif self.expression.strip():
-            value = value_of(Scope(table, "expression"), parse(self.expression))
-            divides = "/" in self.expression
+            value = value_of(Scope(table, "expression"), syntax := parse(self.expression))
+            divides, is_conversion = "/" in self.expression, syntax.value == "number"
         else:
             return
         if value is None:
@@ -131,6 +132,12 @@ class AddColumn(TableStep):
                 f'Column "{name}" is calculated from decimals and floats, or has over 38 digits, '
                 "so it has no fixed number of places, and files may get different types. Use "
                 "round(…, 2) for fixed places, or number(…) around the decimals for floats."
+            )
+        is_parsed = code.startswith("parse_numbers(") and is_conversion
+        if is_parsed and table.frame is not None and not table.frame[name].count():
+            table.warn(
+                f'Column "{name}" has no values, so it has floats, but whole numbers would give '
+                "integers. For floats every time, use number(…) * 1.0."
             )
         if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np

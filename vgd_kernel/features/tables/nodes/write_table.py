@@ -207,16 +207,17 @@ class WriteTable(TableFileNode):
         locate = locator(ctx, "write")
         has_setting = bool(limits_of(ctx.service).file_folder)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
-        appends = Appends(ctx)
+        appends, notes, reported = Appends(ctx), set[str](), set[str]()
 
         def store(value: Any, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
             from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
-            from vgd_kernel.features.tables.nodes._formats.writing import write  # heavy
+            from vgd_kernel.features.tables.nodes._formats.writing import change_notes, write
 
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
             frame = to_table(value)
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
+            notes.update(change_notes(frame, self.file_style().of(name).format))
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if self.partition_by:
                 save = partial(write_partitions, [frame], *save.args[1:])
@@ -228,6 +229,7 @@ class WriteTable(TableFileNode):
         async def work(msg: Message) -> Message:
             name, began_s = self.file_name(ctx, msg), time.perf_counter()
             ctx.status("blue", "ring", "writing")
+            notes.clear()
             try:
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
@@ -237,6 +239,9 @@ class WriteTable(TableFileNode):
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise
+            for note in sorted(notes - reported):
+                reported.add(note)
+                ctx.log(note, level="info")
             if not rows and isinstance(sql := msg.get("sql"), dict) and sql.get("columns") == []:
                 ctx.log(_NO_RESULT, level="warn")
             text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"

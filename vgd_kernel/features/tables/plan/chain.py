@@ -242,7 +242,7 @@ class Link:
         path = locator(ctx, "write")(name)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
 
-        guard, warnings = guard_of(ctx.service), list[str]()
+        guard, warnings, notes = guard_of(ctx.service), list[str](), list[str]()
 
         def stream(work: Work) -> int | None:
             with (
@@ -250,7 +250,9 @@ class Link:
                 table.spooled(work, lambda x: x.drop(hidden())) as result,
             ):
                 if result is not None:
-                    rows, warnings[:] = sinks.stream(result, path, style, publishing, work, guard)
+                    rows, warnings[:], notes[:] = sinks.stream(
+                        result, path, style, publishing, work, guard
+                    )
                     table.count(rows)
                     return rows
             return None
@@ -270,6 +272,8 @@ class Link:
             finally:
                 _report(table, msg)
             if rows is not None:
+                for note in notes:
+                    ctx.log(note, level="info")
                 add_warnings(msg, warnings)
                 show_result(ctx, f"{counted(rows, 'row')} written", warnings, self._began_s)
                 msg["filename"] = path if limits_of(ctx.service).file_folder else name

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
 from vgd_kernel.features.tables.nodes._formats.writing import (
     Style,
     blanks,
+    change_notes,
     merged_blanks,
     schema_drift,
     unsupported,
@@ -46,19 +47,20 @@ def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
 
 def stream(
     result: Spooled, name: str, style: Style, publishing: Publishing, work: Work, guard: Guard
-) -> tuple[int, list[str]]:
-    """Write a file atomically, or partitions; return the number of rows, and warnings.
+) -> tuple[int, list[str], list[str]]:
+    """Write a file atomically, or partitions; return the number of rows, warnings and notes.
 
     Raises:
         TableError: It cannot be written; the file is unchanged.
     """
     style, total, target = style.of(name), result.rows(), Path(name).expanduser()
-    warnings: list[str] = []
+    warnings, notes = list[str](), set[str]()
 
     def batches(activity: str) -> Iterator[pd.DataFrame]:
         done, blank_cells = 0, set[tuple[str, str | None]]()
         for batch in result.batches(max(1, BATCH_CELLS // len(result.dtypes))):
             work.progress(f"{activity}: {done / max(1, total):.0%}")
+            notes.update(change_notes(batch, style.format))
             blank_cells.update(blanks(batch, style.format))
             if (done := done + len(batch)) == total and len(batch):
                 warnings[:] = [*unsupported(batch, style.format), *merged_blanks(blank_cells)]
@@ -67,7 +69,11 @@ def stream(
 
     if style.partition_by:
         options = Options(guard=guard)
-        return total, write_partitions(batches("writing"), name, style, publishing, options)
+        return (
+            total,
+            write_partitions(batches("writing"), name, style, publishing, options),
+            sorted(notes),
+        )
     try:
         with publishing.replacing(target) as path:
             if style.format == "jsonl":
@@ -81,7 +87,7 @@ def stream(
     except (OSError, ValueError, pa.ArrowException) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {name}: {reason}.") from error
-    return total, warnings + schema_drift(target, style, guard)
+    return total, warnings + schema_drift(target, style, guard), sorted(notes)
 
 
 def _deciding_rows(batches: Iterable[pd.DataFrame]) -> pd.DataFrame:

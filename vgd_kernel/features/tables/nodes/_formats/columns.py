@@ -177,6 +177,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
                 )
             if (own := typed[column.name]).rule.kind == "number" and not own.rule.caveat:
                 own.rule.caveat = _plus_caveat(column.texts, own.values, is_declared=is_declared)
+                if not (is_declared or own.rule.caveat) and holds(column.texts, b"+"):
+                    reading.may_merge.add(column.name)
             if is_declared and (kind := typed[column.name].rule.kind) not in ("text", "native"):
                 changed.setdefault(f"read as {kind}s", []).append(column.name)
                 if column.values is None:
@@ -467,6 +469,10 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
         reading.notes.append(
             f"Column {quoted(name)} was read in the time zone {zone}, which has its UTC offsets."
         )
+    if UNGUARD in typed.rule.steps:
+        reading.notes.append(
+            f"Column {quoted(name)} lost the apostrophe that escapes a leading =, +, - or @."
+        )
     if typed.rule.is_percent:
         reading.notes.append(f"Column {quoted(name)} contains percentages: 50% is read as 0.5.")
     if any("%y" in format for format in typed.rule.formats):
@@ -581,7 +587,7 @@ def _verbatim(column: Column, options: Options) -> TypedColumn | None:
         if column.objects:
             return _as_text(column)
         texts, caveat = _unguarded(column.texts) if options.format == "csv" else (column.texts, "")
-        return TypedColumn(texts, Rule(caveat=caveat))
+        return TypedColumn(texts, Rule(caveat=caveat, steps=[UNGUARD] * (texts != column.texts)))
     if options.types.get(column.name) or column.texts.null_count == len(column.texts):
         return None
     pairs = zip(column.texts.to_pylist(), column.values.to_pylist(), strict=True)

@@ -151,6 +151,7 @@ class Reading:
         spellings: By column, the distinct strings of declared text that was converted.
         styles: By column of a CSV file, the `spelling_styles` of guessed floats.
         endings: Their `float_endings`, until all files have been compared.
+        may_merge: The columns whose numbers lost a plus or digits without a warning.
         zeros: The `zero_notes` of the table.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
@@ -170,6 +171,7 @@ class Reading:
     empty_texts: set[str] = field(default_factory=set)
     styles: dict[str, set[int | str]] = field(default_factory=dict)
     endings: dict[str, list[Any]] = field(default_factory=dict)
+    may_merge: set[str] = field(default_factory=set)
     zeros: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)

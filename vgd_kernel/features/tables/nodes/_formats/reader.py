@@ -186,6 +186,13 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         label = quoted(labels.get(name, name))
         remarks = parts[0][1].notes if name in declared else parts[0][1].warnings
         remarks.append(f"Column {label} was read as text: {reason}.")
+    suspects = {name for _, part in parts for name in part.may_merge} - options.types.keys()
+    for _, part in parts:  # without a common style, the strings are compared
+        part.styles |= {
+            x: set()
+            for x in part.frame.columns
+            if x in suspects and kind_of(part.frame[x]) == "number"
+        }
     _check_floats(parts, options, guessing)
     return parts
 

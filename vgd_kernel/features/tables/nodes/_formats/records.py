@@ -96,6 +96,8 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
                     f"Column {quoted(new.name)} was rounded to about 16 digits. To keep all of "
                     "them, set the column type to text or decimal."
                 )
+            elif new != old:
+                reading.may_merge.add(new.name)
     return cells
 
 

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import datetime
 import glob
+import json
 import re
 import shutil
 import sqlite3
@@ -44,6 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 from vgd_kernel.features.tables.nodes._formats.script_reading import NULL_MARKERS
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     EXACT_IN_EXCEL,
+    FORMULA,
     for_csv,
     for_excel,
     json_text,
@@ -233,7 +235,8 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
         cells = column.dropna().head(1) if is_arrow else column if column.dtype == object else ()
         if format == "excel" and hasattr(column.dtype, "tz"):
             yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
-        elif format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
+            column = column.dt.tz_localize(None)
+        if format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
             yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
         elif format == "excel" and magnitude(column) >= EXACT_IN_EXCEL:
             yield f"Column {quoted(name)} has integers of over 15 digits, which are text in Excel."
@@ -247,6 +250,33 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield (
                 f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
                 "To keep them, use Parquet."
+            )
+
+
+def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
+    """Yield a log line for each column that is written in another form, but loses no value."""
+    sources = json.loads(frame.attrs.get(arrow_columns.STRING_TYPES, "{}"))
+    for name, column in plain(frame).items() if format in ("csv", "parquet", "feather") else ():
+        kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
+        if format == "csv":
+            is_text = kind in ("string", "mixed", "mixed-integer")
+            if re.match(FORMULA, str(name)) or (
+                is_text and column.astype("string").str.match(FORMULA).any()
+            ):
+                yield (
+                    f"Column {quoted(name)} got an apostrophe before a leading =, +, - or @, so "
+                    'that spreadsheets run no formula. Only "read table" removes it.'
+                )
+        elif "int" in sources.get(name, "") and strings.is_strings(column):  # it had codes
+            yield f"Column {quoted(name)} was read as a dictionary, but a step made it plain text."
+        elif (
+            kind == "decimal"
+            and column.dtype == object
+            and not arrow_columns.is_unscaled(frame, name)
+        ):
+            yield (
+                f"Column {quoted(name)} has decimals without a declared type, as after split or "
+                "merge(), so its values decide the type. For fixed places, use round(…, 2)."
             )
 
 

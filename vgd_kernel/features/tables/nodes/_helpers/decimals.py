@@ -132,7 +132,8 @@ def arrow_math(left: Any, sign: str, right: Any) -> Any:
     (p, s), (q, t) = decimal_digits(left), decimal_digits(right)
     common = common_digits(left, right)
     digits = (min(38, p + q), s + t) if sign == "*" else (min(38, common[0] + 1), common[1])
-    if not 0 <= digits[1] <= 38:
+    is_crowded = sign == "*" and p + q > 38 and s + t > 36  # it would overflow at 10
+    if is_crowded or not 0 <= digits[1] <= 38:
         return None
     (a, a_size), (b, b_size) = map(
         unscaled, (left, right), (s, t) if sign == "*" else [max(s, t)] * 2

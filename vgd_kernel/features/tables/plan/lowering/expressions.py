@@ -341,6 +341,8 @@ class Translator:
         operands: dict[str, Term] = {}
         code = ast.unparse(self._over_operands(copy.deepcopy(node), operands))
         kind = Term(value).type
+        if isinstance(kind, pl.Decimal) and kind.scale > 36:
+            raise NotLowered("Its decimals may have over 38 digits.")
         has_floats = any(x.dtype.kind == "f" and x.value.nunique() > 1 for x in operands.values())
         if kind.is_decimal() and has_floats and not code.startswith("padded_decimals("):
             raise NotLowered(
