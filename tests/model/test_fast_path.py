@@ -4,7 +4,7 @@ import pytest
 from nodered import flow_files
 from nodered.function_bodies import ORDINARY
 
-from vgd_kernel.model.js.fast_path import differences, restart_losses
+from vgd_kernel.model.js.fast_path import Analysis, differences, restart_losses
 
 LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}
@@ -251,3 +251,13 @@ def test_a_property_of_the_sandbox_is_named_as_lost_in_a_restart(code, is_lost):
 def test_a_property_that_is_set_through_an_alias_of_a_context_is_named():
     ((text, _),) = restart_losses(tab("const c = context; c.n++; msg.c.m = 1")[0])
     assert text == "A restart does not restore context.n"
+
+
+def test_an_edit_on_another_tab_changes_the_result_of_an_unchanged_one():
+    reader = {"id": "r", "z": "a", "type": "function", "func": "msg.m = global.get('m')"}
+    analysis = Analysis()
+    for scope, is_shared in (("flow", False), ("global", True), ("flow", False)):
+        writer = {"id": "w", "z": "b", "type": "function", "func": f"{scope}.get('m').n++"}
+        result = analysis.differences([reader, writer])
+        assert result == differences([reader, writer])
+        assert ("r" in result) == is_shared

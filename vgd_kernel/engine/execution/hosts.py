@@ -31,6 +31,7 @@ from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages
 from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.js.fast_path import Analysis
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
@@ -83,6 +84,7 @@ class Hosts:
         self._in_python: dict[str, Target] = {}
         self._services = components.services
         self._placed: tuple[Plan, Islands] | None = None
+        self._analysis = Analysis()
         self._matching: tuple[Plan | None, bool] = None, False
         self._deploys = 0
         self._starts: dict[str, int] = {}
@@ -113,7 +115,7 @@ class Hosts:
                 in_python=frozenset(holding - hosted),
                 in_node_red=frozenset(stateful),
             )
-            self._placed = plan, choose_engines(plan, promises, self._services)
+            self._placed = plan, choose_engines(plan, promises, self._services, self._analysis)
         return self._placed[1]
 
     def _with_live_context(self, plan: Plan) -> set[str]:

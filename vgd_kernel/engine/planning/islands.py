@@ -22,7 +22,7 @@ from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.js.fast_path import (
-    differences,
+    Analysis,
     may_keep_objects,
     restart_losses,
     sets_nested_property,
@@ -127,10 +127,16 @@ def engine_note(tab: str, label: str | None, reason: str | None) -> str:
     return f"{where} runs in Node-RED's runtime. {reason}"
 
 
-def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, Any]) -> Islands:
-    """Return the islands of a run with these services."""
+def choose_engines(
+    plan: Plan,
+    guarantees: Guarantees,
+    services: Mapping[type, Any],
+    analysis: Analysis | None = None,
+) -> Islands:
+    """Return the islands of a run with these services; ``analysis`` has seen its earlier plans."""
     demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)
-    inexact = differences(node.entry for node in plan.nodes.values()) if runtime else {}
+    entries = [node.entry for node in plan.nodes.values()]
+    inexact = (analysis or Analysis()).differences(entries) if runtime else {}
     for id in [id for id, each in inexact.items() if each.cause.startswith("uses the syntax")]:
         if (config := plan.nodes[id].config) is None or any(config.examine(services.__getitem__)):
             del inexact[id]  # no engine can run it
@@ -164,7 +170,7 @@ def choose_engines(plan: Plan, guarantees: Guarantees, services: Mapping[type, A
         if id not in islands.hosted and (obstacle or is_function):
             text = f"{'The code' if is_function else 'It'} {cause}. Unlike in Node-RED, {effect}"
             warnings.append(_warning(plan.nodes[id], text, advice))
-    sharing = sharing_nodes([node.entry for node in plan.nodes.values()], inexact) - islands.hosted
+    sharing = sharing_nodes(entries, inexact) - islands.hosted
     others = [
         n for id, n in plan.nodes.items() if id in sharing and _tab(plan, n) in islands.reasons
     ]

@@ -16,15 +16,17 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from functools import lru_cache
 from itertools import combinations
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.js.jsonata_selectors import Formula
 from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Objects, UnprovenError
+
+_T = TypeVar("_T")
 
 
 class Difference(NamedTuple):
@@ -145,48 +147,84 @@ def differences(entries: Iterable[Entry]) -> dict[str, Difference]:
     >>> differences([{"id": "f", "type": "function", "func": "msg.a = flow.get('a')"}])
     {}
     """
-    enabled = [entry for entry in entries if not entry.get("d")]
-    if not any(map(_is_javascript, enabled)):
+    return Analysis().differences(entries)
+
+
+class Analysis:
+    """Finds the `differences` of a flow's revisions, examining only the tabs that have changed."""
+
+    def __init__(self) -> None:
+        self._links: dict[str, tuple[list[Entry], set[str]]] = {}
+        self._results: dict[str, tuple[list[Entry], dict[str, Difference]]] = {}
+
+    def differences(self, entries: Iterable[Entry]) -> dict[str, Difference]:
+        enabled = [entry for entry in entries if not entry.get("d")]
+        if not any(map(_is_javascript, enabled)):
+            return {}
+        self._results = _updated(self._results, self.connected(enabled), _differences_in)
+        return {id: each for _, own in self._results.values() for id, each in own.items()}
+
+    def connected(self, entries: Iterable[Entry]) -> dict[str, list[Entry]]:
+        """Group the entries of tabs and subflows between which messages or context values pass."""
+        tabs, owners, groups = defaultdict[str, list[Entry]](list), {}, _Groups()
+        for entry in entries:
+            tab = owners[entry["id"]] = str(entry.get("id" if entry["type"] == "subflow" else "z"))
+            tabs[tab].append(entry)
+        self._links = _updated(self._links, tabs, _links_of)
+        for tab, (_, links) in self._links.items():
+            groups.join(tab, *links, *(owners[id] for id in links if id in owners))
+        result = defaultdict[str, list[Entry]](list)
+        for tab, own in tabs.items():
+            result[groups.find(tab)] += own
+        return result
+
+
+def _updated(
+    earlier: Mapping[str, tuple[list[Entry], _T]],
+    groups: Mapping[str, list[Entry]],
+    examine: Callable[[list[Entry]], _T],
+) -> dict[str, tuple[list[Entry], _T]]:
+    """Return each group with its result, which is the earlier one if its entries are equal."""
+    return {
+        id: (group, old[1] if (old := earlier.get(id)) and old[0] == group else examine(group))
+        for id, group in groups.items()
+    }
+
+
+def _differences_in(entries: Collection[Entry]) -> dict[str, Difference]:
+    """Return the differences in one group of connected tabs."""
+    if not any(map(_is_javascript, entries)):
         return {}
-    result, tabs = dict[str, Difference](), _connected_tabs(enabled)
-    reached, readers = _reached_by_functions(enabled), _request_readers(enabled, tabs)
-    groups: dict[str, list[tuple[Entry, _Use]]] = defaultdict(list)
-    connected: dict[str, list[Entry]] = defaultdict(list)
-    for entry in enabled:
-        connected[tabs.find(str(entry.get("z")))].append(entry)
+    result, members = dict[str, Difference](), list[tuple[Entry, _Use]]()
+    reached, readers = _reached_by_functions(entries), _request_readers(entries)
+    for entry in entries:
         for use in _uses(entry):
             if isinstance(use, _Use):
-                groups[tabs.find(str(entry.get("z")))].append((entry, use))
+                members.append((entry, use))
             elif entry.get("language") != "typescript":  # which Node-RED lacks
                 result.setdefault(str(entry["id"]), use)
-    for members in groups.values():
-        columns = zip(*(use for _, use in members), strict=True)
-        total = _Use._make(SCALAR.union(*column) for column in columns)
-        shared = _shared_places(total)
-        functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
-        for entry, _ in members if functions else ():
-            if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
-                result[str(entry["id"])] = _CONVERTED
-        users = [
-            id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)
-        ]
-        interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
-        is_linked = any(PART in link for link in total.links)
-        changes_parts = PART in total.changed or (is_linked and total.changed)
-        for id, use in functions:
-            is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
-            is_stale = id in readers and PART in total.changed
-            if is_copied or is_stale or id in users:
-                result.setdefault(
-                    id, _sharing_of(shared & use.stored.union(use.inspected, *use.links))
-                )
-            elif shared and not users:
-                result.setdefault(id, _SHARED_BY_OTHERS)
-            elif use.typed and interprets:
-                result.setdefault(id, _INTERPRETED)
-    for group in connected.values():
-        for id, difference in _core_differences(group) if any(map(_is_javascript, group)) else ():
-            result.setdefault(id, difference)
+    columns = zip(_Use(), *(use for _, use in members), strict=True)
+    total = _Use._make(SCALAR.union(*column) for column in columns)
+    shared = _shared_places(total)
+    functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
+    for entry, _ in members if functions else ():
+        if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
+            result[str(entry["id"])] = _CONVERTED
+    users = [id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)]
+    interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
+    is_linked = any(PART in link for link in total.links)
+    changes_parts = PART in total.changed or (is_linked and total.changed)
+    for id, use in functions:
+        is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
+        is_stale = id in readers and PART in total.changed
+        if is_copied or is_stale or id in users:
+            result.setdefault(id, _sharing_of(shared & use.stored.union(use.inspected, *use.links)))
+        elif shared and not users:
+            result.setdefault(id, _SHARED_BY_OTHERS)
+        elif use.typed and interprets:
+            result.setdefault(id, _INTERPRETED)
+    for id, difference in _core_differences(entries):
+        result.setdefault(id, difference)
     return result
 
 
@@ -258,16 +296,14 @@ def _without_formulas(fields: Any) -> Any:
     }
 
 
-def _request_readers(entries: Collection[Entry], tabs: _Groups) -> set[str]:
+def _request_readers(entries: Collection[Entry]) -> set[str]:
     """Return the nodes that may read a request's payload after a branch. Clones share `req`."""
     sinks = {entry["id"] for entry in entries if entry["type"] in ("debug", "http response")}
-    branching = set()
     for entry in entries:
         ports = [port for port, to in wires_of(entry) if to not in sinks]
         if len(set(ports)) < len(ports):
-            branching.add(tabs.find(str(entry.get("z"))))
-    readers = [entry for entry in entries if _READS_REQUEST.search(str(entry.get("func")))]
-    return {str(entry["id"]) for entry in readers if tabs.find(str(entry.get("z"))) in branching}
+            return {str(e["id"]) for e in entries if _READS_REQUEST.search(str(e.get("func")))}
+    return set()
 
 
 def _reached_by_functions(entries: Collection[Entry]) -> set[str]:
@@ -308,11 +344,13 @@ def _shared_places(use: _Use) -> Objects:
 
 def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference]) -> set[str]:
     """Return the nodes whose messages may have objects that another node has kept."""
-    tabs = _connected_tabs(entries)
-    groups = {str(entry["id"]): tabs.find(str(entry.get("z"))) for entry in entries}
-    unproven = {groups[id] for id, each in inexact.items() if each not in _WITHOUT_SHARING}
-    unproven &= {groups[str(entry["id"])] for entry in entries if may_keep_objects(entry)}
-    return {id for id, group in groups.items() if group in unproven}
+    unproven = {id for id, each in inexact.items() if each not in _WITHOUT_SHARING}
+    return {
+        str(entry["id"])
+        for group in (Analysis().connected(entries).values() if unproven else ())
+        if any(each["id"] in unproven for each in group) and any(map(may_keep_objects, group))
+        for entry in group
+    }
 
 
 def may_keep_objects(entry: Entry) -> bool:
@@ -371,18 +409,17 @@ class _Groups:
             self._parents[self.find(name)] = self.find(names[0])
 
 
-def _connected_tabs(entries: Iterable[Entry]) -> _Groups:
-    """Group the tabs and subflows between which messages or context values pass."""
-    tabs = _Groups()
-    for entry in entries:
-        kind, tab = str(entry["type"]), str(entry.get("z"))
-        if kind.startswith(("link ", "subflow:")):
+def _links_of(tab: Collection[Entry]) -> set[str]:
+    """Return the IDs, or ``global``, through which a tab may be connected to others."""
+    result = {to for entry in tab for _, to in wires_of(entry)} - {entry["id"] for entry in tab}
+    for entry in tab:
+        if (kind := str(entry["type"])).startswith(("link ", "subflow:")):
             links = entry.get("links")
             others = links if isinstance(links, list) else [kind.removeprefix("subflow:")]
-            tabs.join(tab, str(entry["id"]), *map(str, others))
+            result.update(map(str, (entry["id"], *others)))
         elif "z" in entry and uses_global(entry, in_subflow=False):
-            tabs.join("global", tab)
-    return tabs
+            result.add("global")
+    return result
 
 
 def _is_javascript(entry: Entry) -> bool:

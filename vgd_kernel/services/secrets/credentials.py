@@ -44,12 +44,13 @@ class CredentialSet:
         self.dirty = False
         self.referring: set[str] = set()
         self.from_store: Callable[[Entry], Entry] = lambda entry: entry
+        self._without_secrets: dict[str, tuple[Entry, type | None]] = {}
 
     def copy(self) -> CredentialSet:
         """Return a copy that can be discarded if a deployment fails."""
         clone = CredentialSet(self._registry, copy.deepcopy(self.values))
         clone.dirty, clone.referring = self.dirty, set(self.referring)
-        clone.from_store = self.from_store
+        clone.from_store, clone._without_secrets = self.from_store, self._without_secrets
         return clone
 
     def replace(self, values: Mapping[str, Any]) -> None:
@@ -82,13 +83,19 @@ class CredentialSet:
         """Return entries without the secrets in their fields, and the names that they refer to."""
         stored = {name: {VALUE: text} for name in self.values if (text := self._literal(name))}
         intake = Intake(stored, "", self._registry)
-        taken = [intake.fields(entry, entry["type"]) for entry in entries]
+        earlier, self._without_secrets = self._without_secrets, {}
+        taken, references = [], set[str]()
+        self.referring -= {entry["id"] for entry in entries}
+        for entry in entries:
+            id, kind = entry["id"], self._registry.get(entry["type"])
+            is_known = earlier.get(id) == (entry, kind)  # a deploy changes few entries
+            taken.append(own := entry if is_known else intake.fields(entry, entry["type"]))
+            if not is_known and ((names := references_in(own)) or marked(own)):
+                references.update(names)
+                self.referring.add(id)
+            else:
+                self._without_secrets[id] = own, kind
         self.replace({name: {_LITERAL: values[VALUE]} for name, values in intake.added.items()})
-        references = set(references_in(taken))
-        self.referring -= {entry["id"] for entry in taken}
-        self.referring |= {
-            entry["id"] for entry in taken if marked(entry) or (references and references_in(entry))
-        }
         return taken, references
 
     def _literal(self, name: str) -> str | None:

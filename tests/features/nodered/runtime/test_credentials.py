@@ -109,3 +109,15 @@ def test_secrets_in_fields_are_kept_with_the_credentials_while_a_node_refers_to_
     assert restarted.give(restarted.take(taken)) == entries
     restarted.take(taken[:1])
     assert "s3cr-url" not in str(restarted.values)
+
+
+def test_a_secret_that_an_edit_adds_is_taken_and_kept_by_later_deploys():
+    credentials = CredentialSet(installed())
+    entry = {"id": "r", "type": "http request", "url": "http://plant/"}
+    assert credentials.take([entry]) == [entry]
+    edited = taken = [entry | {"url": "http://ada:open-sesame@plant/"}]
+    for _ in range(3):
+        credentials = credentials.copy()
+        taken = credentials.take(taken)
+        assert "open-sesame" not in str(taken)
+        assert credentials.with_literals(taken) == edited
