@@ -13,7 +13,8 @@ from facts import origin
 
 PARTS = (
     *("burst", "lap", "functions", "contexts", "fanout", "splitjoin", "http", "mqtt", "tabs"),
-    *("start", "mesh-cores", "tpch", "tables", "cost-script", "cost-start", "sql", "vectors-peers"),
+    *("start", "mesh-cores", "tpch", "tables", "cost-script", "cost-start", "sql"),
+    *("vectors-store", "vectors-peers"),
 )
 """The parts that the comparisons come from."""
 
