@@ -347,6 +347,16 @@ async def test_findings_of_nodes_that_go_on_stay_problems(flow, node, more, kind
         assert [problem.node for problem in bench.run.problems] == ["a"]
 
 
+async def test_a_restarted_subflow_instance_has_no_wire_to_nowhere(flow, node):
+    def entries(name):
+        subflow = {"id": "s", "type": "subflow", "in": [{"wires": [{"id": "a"}]}], "out": []}
+        return [TAB, subflow, node("a", z="s"), node("i", type="subflow:s"), node("b", name=name)]
+
+    async with flow(entries("old")) as bench:
+        await deploy(bench, entries("new"), "full")
+        assert not bench.run.problems
+
+
 async def test_a_wire_to_nowhere_of_a_restarted_node_stays_a_problem(flow, node):
     def entries(value):
         settings = {"id": "used", "type": "settings", "other": value}

@@ -229,7 +229,7 @@ def patch_plan(
             return None
         if parsed is not None:
             patched[id] = _planned(raw, *parsed, previous.nodes, dropped)
-    problems += _missing_targets((flow.nodes[id] for id in changed), document)
+    problems += _missing_targets((document.entry(id) for id in changed if id in document), document)
     has_guests = previous.has_guests or any(
         Guest in type(n.config).__mro__ for n in patched.values()
     )
