@@ -56,7 +56,7 @@ class Palette:
         self.add("scripted", SCRIPTED, SCRIPTED_FORMS)
 
     @asynccontextmanager
-    async def run(self, entries, services=(), **options):
+    async def run(self, entries, services=(), *, settles=True, **options):
         watched = Watched()
         options = RunOptions(
             observer=watched.observe,
@@ -66,7 +66,8 @@ class Palette:
         )
         watched.run = await start(document(entries), self.registry, options)
         try:
-            await watched.idle()
+            if settles:
+                await watched.idle()
             yield watched
         finally:
             await watched.run.stop()

@@ -102,6 +102,24 @@ def test_a_lock_in_an_item_of_an_array_is_reset(visit):
     assert restore({"all": [{"id": 1, "on": True}]}, code)[0] == {"all": [{"id": 1, "on": False}]}
 
 
+@pytest.mark.parametrize(
+    ("default", "guard", "free"),
+    [
+        ("{m: 'idle'}", "if (s.m === 'idle') {", {"m": "idle"}),
+        ("{m: null}", "if (s.m === null) {", {"m": None}),
+        ("load()", "if (false === s.m) {", {"m": False}),
+        ("{m: 0}", "switch (s.m) { case 2: break; case 0:", {"m": 0}),
+        ("{}", "if (!s.m) {", {}),
+        ("{m: -1}", "if (s.m < 0) {", {"m": "on"}),
+    ],
+)
+def test_a_flag_inside_an_object_gets_its_initial_value_or_stays(default, guard, free):
+    code = f"const s = flow.get('s') || {default}; {guard} s.m = 'on'; setInterval(tick, 9) }}"
+    values, [warning] = restore({"s": {"m": "on", "n": 3}}, code)
+    assert values == {"s": {**free, "n": 3}}
+    assert ("were reset" in warning) == (free != {"m": "on"})
+
+
 def test_a_computed_key_does_not_match_the_keys_of_other_code():
     code = (TAKE + TIMER).replace("'k'", "`${msg.topic}`")
     assert restore({"pump": True, "k": True}, code, change("true"))[0] == {"k": True}
@@ -137,6 +155,7 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [change("true") | END, REQUEST, FREE]),
         (9, [TAKE.replace("true", "msg.payload.kwh") + "setInterval(tick, 9)"]),
         (True, [TAKE, REQUEST]),
+        (1, ["if (!flow.keys().length) { flow.set('k', 1); setInterval(tick, 9) }"]),
         (True, [TAKE + "Number.prototype.pad = String"]),
         (7, [{"initialize": "if (!flow.get('k')) { flow.set('k', 0); toF = c => c * 1.8 + 32 }"}]),
         (True, [f"if (msg.on) {{ {TAKE} }} else {TIMER}"]),
@@ -282,3 +301,30 @@ async def test_a_trigger_that_waits_for_a_timers_reset_is_named(make_palette, tm
         await flow.until(lambda: flow.messages)
     async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
         assert any("send it msg.reset" in line for line in flow.log)
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("setup", "is_skipped"), [("", True), ("flow.set('a', 1);", False)])
+async def test_a_restart_adds_no_message_to_a_loop(make_palette, tmp_path, setup, is_skipped):
+    entries = [
+        {"id": "start", "type": "inject", "once": True, "wires": [["setup"]]},
+        {"id": "setup", "type": "function", "func": f"{setup} return msg", "wires": [["poll"]]},
+        {"id": "poll", "type": "function", "func": "return msg", "wires": [["wait", "out"]]},
+        {"id": "wait", "type": "delay", "pauseType": "delay", "timeoutUnits": "hours"}
+        | {"wires": [["poll"]]},
+        {"id": "end", "type": "inject", "once": True, "onceDelay": 0.3, "wires": [["out"]]}
+        | {"props": [{"p": "end", "v": "1"}]},
+    ]
+
+    def start():
+        return make_palette().run(entries, settles=False, persister=FilePersister(tmp_path / "s"))
+
+    for count in (2, 2 - is_skipped):
+        async with start() as flow:
+            await flow.until(lambda n=count: len(flow.messages) >= n)
+            assert ["end" in msg for msg in flow.messages].count(False) == count - 1
+    assert any("gets a new one" in line for line in flow.log) != is_skipped
+    async with start() as flow:
+        await flow.run.deploy(flow.run.document, "full")
+        await flow.until(lambda: any("end" not in msg for msg in flow.messages))

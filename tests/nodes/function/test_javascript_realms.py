@@ -14,8 +14,7 @@ from vgd_kernel import Flow
 @pytest.fixture(autouse=True)
 def in_the_isolate(monkeypatch):
     """Keep these functions where they run on a machine without Node.js."""
-    for module in ("engine.planning.islands", "app"):
-        monkeypatch.setattr(f"vgd_kernel.{module}.differences", lambda entries: {})
+    monkeypatch.setattr("vgd_kernel.model.js.fast_path.Analysis.differences", lambda *_: {})
 
 
 def chain(*functions):

@@ -87,6 +87,7 @@ class Hosts:
         self._analysis = Analysis()
         self._matching: tuple[Plan | None, bool] = None, False
         self._deploys = 0
+        self._resumed: list[RunningNode] = []
         self._starts: dict[str, int] = {}
         self.islands = Islands()
         components.when_started = self._when_started
@@ -262,6 +263,8 @@ class Hosts:
             await self._wait_started()
             call()
 
+        if self._deploys == 1 and node in self._resumed:
+            return
         if self.islands.hosted and isinstance(self._components.clock, LoopClock):
             self.spawn(wait(), node)
         else:
@@ -459,6 +462,21 @@ class Hosts:
         nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
         for id, text in release_stale_locks(components.contexts, nodes, restarted, holding):
             components.reports.log(components.nodes.get(id), "warn", text)
+
+    def resume_loops(self) -> None:
+        """Keep start-up messages out of the loops that have a restored one, or else warn."""
+        from vgd_kernel.engine.state.resumed_loops import loop_starts
+
+        components = self._components
+        plan, text = components.plan, "The loop that it starts continues with its saved message"
+        for id, is_redundant in loop_starts(plan.nodes, components.contexts.nodes_with_messages()):
+            node = components.nodes[id]
+            if is_redundant and id not in self.islands_of(plan).hosted:
+                self._resumed.append(node)
+                components.reports.log(node, "info", f"{text}, so it sends none at this start.")
+            else:
+                advice = "If that adds one at each restart, first send msg.reset to its delay node."
+                components.reports.log(node, "warn", f"{text}, and gets a new one. {advice}")
 
     def env(self, container: str, group: str, name: str) -> Any:
         return self._components.plan.environment.scope({"z": container, "g": group}).get(name)

@@ -192,6 +192,18 @@ def _reset_entries(owner: Any, lock: Lock) -> None:
             owner[key] = lock.free
 
 
+def neighbors(nodes: Mapping[str, NodePlan]) -> tuple[dict[str, list[str]], dict[str, list[str]]]:
+    """Return the receivers and the senders of each node, through wires and links."""
+    receivers, senders = {}, {id: list[str]() for id in nodes}
+    for id, node in nodes.items():
+        links = node.entry.get("links") if node.builtin_type == "link out" else None
+        ports = [links] if isinstance(links, list) else node.wires
+        receivers[id] = [to for port in ports for to in map(str, port) if to in nodes]
+        for receiver in receivers[id]:
+            senders[receiver].append(id)
+    return receivers, senders
+
+
 class _Flow:
     """The context writes of all nodes, and the wires between them.
 
@@ -209,14 +221,7 @@ class _Flow:
         self._codes = {id: self._examine(node, "func") for id, node in nodes.items()}
         self._starts = {id: self._examine(node, "initialize") for id, node in nodes.items()}
         self.writes = [write for code in self._codes.values() for write in code.writes]
-        self._receivers: dict[str, list[str]] = {}
-        self._senders: dict[str, list[str]] = {id: [] for id in nodes}
-        for id, node in nodes.items():
-            links = node.entry.get("links") if node.builtin_type == "link out" else None
-            ports = [links] if isinstance(links, list) else node.wires
-            self._receivers[id] = [to for port in ports for to in map(str, port) if to in nodes]
-            for receiver in self._receivers[id]:
-                self._senders[receiver].append(id)
+        self._receivers, self._senders = neighbors(nodes)
         self._awaiting = {
             sender
             for id in nodes.keys() & holding
@@ -291,7 +296,26 @@ class _Flow:
         if code.waits:
             suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
         reset = {write.place for write in start.writes if not write.branches and not write.after}
+        locks = [each for lock in locks for each in self._with_free_value(lock)]
         return locks, [write for write in suspects if write.place not in reset]
+
+    def _with_free_value(self, lock: Lock) -> list[Lock]:
+        """Complete a lock inside an object; return none if its free value is ambiguous.
+
+        The object is restored, so the code does not create it again with its initial properties.
+        """
+        if lock.free is not UNDEFINED or not (place := lock.take.place)[2:]:
+            return [lock]
+        codes = [*self._codes.values(), *self._starts.values()]
+        initial = [write for code in codes for write in code.defaults]
+        written = [write for code in codes for write in code.writes]
+        compared = [write for code in codes for write in code.comparisons]
+        for writes in (initial, written, compared):
+            values = {write.value.constant for write in writes if write.place == place}
+            if values := values - {lock.taken}:
+                free = values.pop()
+                return [] if values or free is COMPUTED else [lock._replace(free=free)]
+        return [lock]
 
     def _setup_guards(self, id: str) -> list[Write]:
         """Return the writes that keep a node from running its one-time setup again."""

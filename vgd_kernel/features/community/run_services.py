@@ -20,6 +20,6 @@ def _obstacle(settings: Settings) -> str:
     if installation(settings).is_ready():
         return ""
     return (
-        "To run it in Node-RED's runtime, install Node.js 22.9 or later (pip install "
-        '"visualgriddev[nodejs]"), then run: vgd palette runtime'
+        "To run it in Node-RED's runtime, run `vgd palette runtime`. That needs Node.js 22.9 or "
+        'later, such as from pip install "visualgriddev[nodejs]".'
     )

@@ -119,6 +119,8 @@ class ContextWrites:
 
     Attributes:
         reads: The values that it reads before it waits.
+        defaults: The values that it uses for missing ones, as in ``get('a') || {on: false}``.
+        comparisons: The values that it compares with context values.
         setups: The context values that decide whether it sets a global variable or a prototype.
         passed: The values that it puts into other objects, such as a message.
         assigned: The names of the properties that it resets in other objects, except ``msg``.
@@ -133,6 +135,8 @@ class ContextWrites:
         self.writes: list[Write] = []
         self.waits: list[Wait] = []
         self.reads: set[Place] = set()
+        self.defaults: list[Write] = []
+        self.comparisons: list[Write] = []
         self.setups: set[Place] = set()
         self.passed: set[Place] = set()
         self.assigned: set[str] = set()
@@ -207,6 +211,7 @@ class ContextWrites:
             case {"discriminant": subject, "cases": cases}:
                 test = self._visit(subject)
                 for case in cases:
+                    self.comparisons.append(Write(test.place, self._visit(case["test"])))
                     self._branch(test, case["consequent"])
             case {"test": condition, "body": body}:
                 earlier = len(self._after)
@@ -285,7 +290,8 @@ class ContextWrites:
         match tree:
             case {"type": "LogicalExpression", "operator": operator}:
                 left = self._visit(tree["left"])
-                both = _derived([left, self._branch(left, tree["right"])])
+                both = _derived([left, right := self._branch(left, tree["right"])])
+                self._note_default(() if operator == "&&" else left.place, right)
                 return both if operator == "&&" else replace(both, place=left.place)
             case {"type": "ConditionalExpression"}:
                 test = self._visit(tree["test"])
@@ -294,9 +300,19 @@ class ContextWrites:
                 )
             case {"type": "BinaryExpression", "operator": "+" | "-" as sign}:
                 return _sum(self._visit(tree["left"]), sign, self._visit(tree["right"]))
+            case {"operator": "==" | "===" | "!=" | "!=="}:
+                left, right = self._visit(tree["left"]), self._visit(tree["right"])
+                self.comparisons += Write(left.place, right), Write(right.place, left)
+                return _derived([left, right])
             case {"type": "ChainExpression"}:
                 return self._visit(tree["expression"])
         return None
+
+    def _note_default(self, place: Place, value: Value) -> None:
+        if place:
+            self.defaults.append(Write(place, value))
+            for name, part in value.properties.items():
+                self._note_default((*place, name), part)
 
     def _effect(self, tree: Tree) -> Value | None:
         value = None
@@ -322,6 +338,7 @@ class ContextWrites:
         if operator[0] in "+-":
             value = _sum(old, operator[0], value)
         elif operator != "=":
+            self._note_default(old.place if operator in ("??=", "||=") else (), value)
             value = _derived([old, value])
         if old.place[1:]:
             self._write(old.place, value)
@@ -401,6 +418,8 @@ class ContextWrites:
             if value.function is not None:
                 self._invoke(value.function, [Value(), _stored(place)])
             return self._read(place)
+        if method == "keys":
+            return Value(reads=frozenset({owner}))
         values = {"set": value, "add": constant(True), "delete": constant(UNDEFINED)}
         if method in values:
             self._write(place, values[method])

@@ -38,6 +38,9 @@ def run(arguments: argparse.Namespace) -> int:
                 arguments.name, "", "context.clear", {"keys": arguments.clear_context}
             )
             say(f"Deleted from the context: {', '.join(keys) or 'nothing'}", error=True)
+            for key in arguments.clear_context:
+                if key not in keys and key.partition("/")[2] not in keys:
+                    say(f"No context has the key {key}.", error=True)
             client.stop(arguments.name)  # On Start code runs again, and timers end
             client.settle(arguments.name, timeout_s=START_LIMIT_S)
             client.start(arguments.name)
