@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 from vgd_kernel.features.sql.model import Arguments, Database, SqlError
-from vgd_kernel.features.sql.results import WIDER_TYPES, plain
+from vgd_kernel.features.sql.results import WIDER_TYPES, ZONE_NAMES, plain
 from vgd_kernel.features.sql.statements import Script, scalar
 from vgd_kernel.features.tables.nodes._frames import to_eager
 from vgd_kernel.features.tables.stored_times import fits_float
@@ -243,12 +243,14 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
 
 
 def _widened(own: Mapping[str, str], types: Mapping[str, str], dialect: str) -> Iterable[str]:
-    """Yield the notice about the columns that a new stored table would give a wider type."""
+    """Yield notices about the columns that a new stored table would give another type."""
     narrow = r"decimal\d+\(" + "(?!3[89]|[4-7][0-9])" * (dialect != "postgresql")
     narrow += "|uint|int(8|16|32)|float|extension<arrow.uuid" * (dialect != "duckdb")
     if names := [f'"{x}" ({types[x]})' for x in own if re.match(narrow, own[x])]:
         advice = "use DuckDB and " * (dialect == "sqlite") + "create the table, then append"
         yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}."
+    if names := [f'"{x}" was in {z}' for x in own for z in re.findall(r"tz=(\w+/[^]]+)", own[x])]:
+        yield f'{ZONE_NAMES}{", ".join(names)}. After reading, set it with "dates and text".'
 
 
 def _lost_orders(table: Any) -> Iterable[str]:

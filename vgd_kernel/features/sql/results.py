@@ -23,7 +23,9 @@ from vgd_kernel.features.tables.stored_times import fits_float
 _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
 WIDER_TYPES = "These columns have a wider type than their source: "
-"""The start of a notice that is passed with the warnings, but logged as information."""
+ZONE_NAMES = "The database stores no time zone names: "
+NOTICES = (WIDER_TYPES, ZONE_NAMES)
+"""The starts of texts that are passed with the warnings, but logged as information."""
 
 _UNCOMPARED = re.compile(
     r"int64|double|null|timestamp|duration\[[un]s|.*(string|binary|interval|<.*:)"
@@ -202,12 +204,7 @@ class Fetched:
         if database.output == "dataframe":
             warnings += _unstable_types(shaped, self.declared, database)
         if database.engine == "sqlite" and database.output == "dataframe" and not database.zone:
-            warnings += [
-                f'Column "{name}" has UTC offsets of several time zones, so it is returned in UTC.'
-                for at, name in enumerate(columns)
-                if getattr(shaped[name].dtype, "tz", None) is UTC
-                and any(row[at] and not str(row[at]).endswith(("Z", "+00:00")) for row in rows)
-            ]
+            warnings += _guessed_zones(shaped, rows)
         for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
             if database.output == "rows" or any(isinstance(x, float) for x in _items(shaped[name])):
                 warnings.append(_ROUNDED.format(name))
@@ -225,6 +222,22 @@ class Fetched:
             warnings += self._changed_types(shaped, database, "".join(warnings))
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
+
+
+def _guessed_zones(frame: Any, rows: Sequence[Sequence[Any]]) -> Iterator[str]:
+    """Mark and report the columns whose zone comes from the UTC offsets in SQLite's rows."""
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import note_zone
+
+    for at, (name, dtype) in enumerate(frame.dtypes.items()):
+        if (zone := getattr(dtype, "tz", None)) is None:
+            continue
+        note_zone(frame, zone, is_guessed=True)
+        if zone is UTC and any(x[at] and not str(x[at]).endswith(("Z", "+00:00")) for x in rows):
+            yield (
+                f'Column "{name}" has UTC offsets of several time zones, so it is returned in UTC.'
+            )
+        else:
+            yield f'{ZONE_NAMES}that of "{name}" depends on the rows. Set it with "dates and text".'
 
 
 def _type_name(kind: Any) -> str:

@@ -24,7 +24,7 @@ from vgd_kernel.features.sql.incoming import (
     quoted,
 )
 from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
-from vgd_kernel.features.sql.results import WIDER_TYPES, Fetched
+from vgd_kernel.features.sql.results import NOTICES, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.python.libraries import import_failure
@@ -407,7 +407,7 @@ class Session:
 
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
-        losses = (x for each in message.tables for x in each.losses if WIDER_TYPES not in x)
+        losses = (x for each in message.tables for x in each.losses if not x.startswith(NOTICES))
         fetched.warnings.update(
             x for x in losses if fetched.changed or NO_NANOSECONDS in x or NO_ORDER in x
         )
@@ -444,7 +444,7 @@ class Session:
         name = (stored := self._driver.stored_name(table.name)) or table.name
         dialect, if_exists = self.database.dialect, self.database.if_exists
         is_new = not stored or if_exists == "replace"
-        warnings = [text for text in table.losses if is_new and WIDER_TYPES in text]
+        warnings = [text for text in table.losses if is_new and text.startswith(NOTICES)]
         if self.database.engine != "server" and name != table.name:  # servers fold names anyway
             warnings += [_OTHER_CASE.format(name, table.name)] * (if_exists == "replace")
             name = table.name

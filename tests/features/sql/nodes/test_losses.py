@@ -558,6 +558,19 @@ def test_wider_stored_types_are_logged_once(stack, url, engine):
 
 
 @pytest.mark.integration
+def test_the_name_of_a_zone_is_reported_as_lost_and_as_guessed(stack):
+    times = pd.to_datetime(["2024-03-01 10:00", "2024-07-01 10:00"]).tz_localize("Europe/London")
+    desk = Desk(stack, engine="sqlite", file="zones.db")
+    live = desk.start("", table="z", if_exists="replace")
+    call(live, payload=pd.DataFrame({"ts": times}))
+    assert ['"ts" was in Europe/London' in line.text for line in live.logs()] == [True]
+    for count in (0, 1, 2):
+        live = desk.start(f"SELECT * FROM z LIMIT {count}", output="dataframe")
+        call(live, payload={})
+        assert ['"ts" depends on the rows' in line.text for line in live.logs()] == [True]
+
+
+@pytest.mark.integration
 def test_wider_result_types_are_logged(stack, url):
     sql = "SELECT 1::int2 a, 1::real b, 1::numeric(12,2) c, 1::int8 d"
     live = Desk(stack, engine="server", credentials={"url": url}).start(sql, output="dataframe")

@@ -40,7 +40,7 @@ from vgd_kernel.features.sql.model import (
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
 from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
-from vgd_kernel.features.sql.results import RETURNED_AS, WIDER_TYPES
+from vgd_kernel.features.sql.results import NOTICES, RETURNED_AS
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
     Context,
@@ -496,7 +496,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         if any(each.is_repeat for each in results) and ids_of.may_get_copies:
             results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
         for each in results:  # a query's other types are no change of its values
-            texts = (x for x in each.warnings if WIDER_TYPES not in x)
+            texts = (x for x in each.warnings if not x.startswith(NOTICES))
             attempts.add_warnings([x for x in texts if each.changed or RETURNED_AS not in x])
         if node.if_exists == "replace" and any(map(_is_later_part, msgs)):
             attempts.add_warnings([_LAST_PART])
@@ -565,7 +565,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
         warnings = [*result.warnings, *_local_times(result.rows, json_writer())]
         for warning in (each for each in warnings if each not in warned):
             warned.add(warning)
-            ctx.log(warning, level="info" if WIDER_TYPES in warning else "warn")
+            ctx.log(warning, level="info" if warning.startswith(NOTICES) else "warn")
         is_load = not result.columns and (node.table or is_table(msg.get("payload")))
         if is_load and result.changed != shown:  # its output has no rows to count
             shown = result.changed

@@ -256,6 +256,11 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
 def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     """Yield a log line for each column that is written in another form, but loses no value."""
     sources = json.loads(frame.attrs.get(arrow_columns.STRING_TYPES, "{}"))
+    for name, dtype in (
+        frame.dtypes.items() if format not in ("excel", "feather", "parquet") else ()
+    ):
+        if "/" in (zone := str(getattr(dtype, "tz", ""))):
+            yield f"Column {quoted(name)} is written without the name of its time zone, {zone}."
     for name, column in plain(frame).items() if format in ("csv", "parquet", "feather") else ():
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
         if format == "csv":
