@@ -207,6 +207,11 @@ def fires_on(entry: Mapping[str, Any], document: FlowDocument, registry: Registr
         return "input"
 
 
+def sends_at_start(document: FlowDocument, registry: Registry) -> bool:
+    """Return whether some node of a flow fires when it starts."""
+    return any(fires_on(x, document, registry) == "start" for x in document if "wires" in x)
+
+
 def is_display_table(value: Any) -> bool:
     """Return whether a value is a table in the JSON form for display (`to_jsonable`)."""
     return (

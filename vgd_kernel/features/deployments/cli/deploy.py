@@ -17,6 +17,7 @@ from vgd_kernel.features.deployments.cli.group import read_device_values
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.distribution.placement import WHEN_ALONE
+from vgd_kernel.model.document.pins import sends_at_start
 from vgd_kernel.model.errors import FlowError
 
 NAME = "deploy"
@@ -153,4 +154,11 @@ def run(arguments: argparse.Namespace) -> int:
         is_confined = deployment.get("sandbox", {}).get("enabled")  # the server may require it
         for problem in sandbox_warnings(document, registry) if is_confined else ():
             say(f"vgd: {problem.severity}: {problem}", error=True)
+        is_partial = arguments.kind == "nodes" and deployment["revision"] > 1
+        if is_partial and sends_at_start(document, registry):
+            say(
+                "vgd: warning: Unchanged sources do not send again, so results may be those of the "
+                "earlier revision. To compute them now, deploy with --kind full.",
+                error=True,
+            )
         return report(client, deployment, arguments)

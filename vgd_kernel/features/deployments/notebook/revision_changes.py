@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.notebook.portable import portable
-from vgd_kernel.model.document.pins import fires_on
+from vgd_kernel.model.document.pins import sends_at_start
 from vgd_kernel.model.registry import installed
 from vgd_kernel.notebook.change_detection import Copy
 from vgd_kernel.notebook.drawn.notebook import this_notebook
@@ -48,8 +48,7 @@ def restart_kind(flow: BaseFlow) -> DeployKind:
 
     A table that is read at the start reaches a changed step only if its source restarts too.
     """
-    fires = (fires_on(entry, flow, flow.registry) for entry in flow if "wires" in entry)
-    return "flows" if "start" in fires else "nodes"
+    return "flows" if sends_at_start(flow, flow.registry) else "nodes"
 
 
 def made_from(flow: Flow, client: Client, deployments: list[Any]) -> Iterator[tuple[Json, Json]]:
