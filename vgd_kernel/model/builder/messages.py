@@ -545,8 +545,8 @@ def _constant(value: Any) -> Any:
     if (number := as_number(value)) is not None:
         if float(number) != number:
             raise NodeArgumentError(
-                f"{number} would lose digits, because rules use 64-bit floats. Pass it as a "
-                "string or a float."
+                f"{number} would lose digits, because this field stores 64-bit floats. Pass it "
+                "as a string."
             )
         return number
     match value:
