@@ -65,6 +65,7 @@ def restore(values, *chain, holding=()):
         (3, [TAKE.replace("true", "9") + "setInterval(() => flow.set('k', flow.get('k') - 1), 9)"]),
         (2, [f"flow.set('k', flow.get('k') + 1); {SLEEP} flow.set('k', flow.get('k') - 1)"]),
         (True, [TAKE, REQUEST, FREE]),
+        (True, [f"const on = {{false() {{ flow.set('k', true); {TIMER} }}}}; on[flow.get('k')]()"]),
         (True, [READ, change("true"), "if (!msg.was) setInterval(tick, 9)"]),
         (True, [TAKE + "return {action: 'subscribe', topic: 'a'}"]),
         (True, [TAKE + "msg.action = 'connect'; return msg"]),
@@ -118,6 +119,18 @@ def test_a_flag_inside_an_object_gets_its_initial_value_or_stays(default, guard,
     values, [warning] = restore({"s": {"m": "on", "n": 3}}, code)
     assert values == {"s": {**free, "n": 3}}
     assert ("were reset" in warning) == (free != {"m": "on"})
+
+
+@pytest.mark.parametrize("visit", ["idle.forEach(poll)", "for (const each of idle) poll(each)"])
+def test_a_flag_that_a_filter_tests_is_reset(visit):
+    code = f"""const idle = flow.get('all').filter(t => !t.on);
+      function poll(t) {{ t.on = true; setInterval(tick, 9) }} {visit}"""
+    assert restore({"all": [{"id": 1, "on": True}]}, code)[0] == {"all": [{"id": 1}]}
+
+
+def test_a_flag_that_a_logical_assignment_tests_is_named():
+    code = "function start() { setInterval(tick, 9); return true } flow.get('s').on ??= start()"
+    assert "'s.on'" in restore({"s": {"on": True}}, code)[1][0]
 
 
 def test_a_computed_key_does_not_match_the_keys_of_other_code():
@@ -328,3 +341,14 @@ async def test_a_restart_adds_no_message_to_a_loop(make_palette, tmp_path, setup
     async with start() as flow:
         await flow.run.deploy(flow.run.document, "full")
         await flow.until(lambda: any("end" not in msg for msg in flow.messages))
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_a_lock_that_no_analysis_finds_is_still_logged(make_palette, tmp_path):
+    code = "if (Reflect.apply(flow.get, flow, ['k'])) return; flow.set('k', 1); setInterval(f, 1e6)"
+    entries = [{"id": "f", "type": "function", "func": f"{code}; function f() {{}}"}]
+    for count in (0, 1):
+        async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+            await flow.ask("f")
+        assert sum("and restored 'k'" in line for line in flow.log) == count

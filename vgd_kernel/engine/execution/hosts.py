@@ -456,12 +456,17 @@ class Hosts:
 
     def release_locks(self, restarted: Iterable[str]) -> None:
         """Release the locks in contexts that the ended timers and calls of some nodes held."""
-        from vgd_kernel.engine.state.stale_locks import release_stale_locks
+        from vgd_kernel.engine.state.stale_locks import keys_beside_timers, release_stale_locks
 
         components = self._components
         nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
-        for id, text in release_stale_locks(components.contexts, nodes, restarted, holding):
+        ids = [id for id in restarted if id in nodes]
+        warnings = list(release_stale_locks(components.contexts, nodes, ids, holding))
+        for id, text in warnings:
             components.reports.log(components.nodes.get(id), "warn", text)
+        for id in sorted(set(ids).difference(dict(warnings))):
+            if note := keys_beside_timers(components.contexts, nodes[id]):
+                components.reports.log(components.nodes.get(id), "info", note)
 
     def resume_loops(self) -> None:
         """Keep start-up messages out of the loops that have a restored one, or else warn."""

@@ -125,6 +125,27 @@ def release_stale_locks(
             yield id, f"{text}: {_names(kept)}. {advice}"
 
 
+def keys_beside_timers(contexts: Contexts, node: NodePlan) -> str:
+    """Return a note on the restored keys of a function with timers, or an empty string.
+
+    It relies on no analysis, and so also names the locks that `release_stale_locks` cannot see.
+    """
+    source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
+    words = set(re.findall(r"\w+", source))
+    if words.isdisjoint({"await", "setInterval", "setTimeout", "then"}):
+        return ""
+    own = contexts.node_scope(node.id, node.container)
+    paths = [
+        (scope, key)
+        for store in contexts.stores.values()
+        for scope in ((own, node.container, GLOBAL) if store.backend is None else ())
+        for key in store.last_known.get(scope, ())
+        if scope == own or not words.isdisjoint(re.findall(r"^\w+", str(key)))
+    ]
+    advice = "If one of them marks a timer as running, reset it in On Start."
+    return f"{_ENDED}, and restored {_names(paths)}. {advice}" if paths else ""
+
+
 def _may_be_taken(write: Write, value: Any, released: Iterable[Lock]) -> bool:
     """Return whether a value may come from a write, unless it is a free lock or contains one."""
     for lock in (each for each in released if each.take.place[: len(write.place)] == write.place):

@@ -317,6 +317,8 @@ class ContextWrites:
     def _effect(self, tree: Tree) -> Value | None:
         value = None
         match tree:
+            case {"operator": "&&=" | "??=" | "||=" as operator, "left": left}:
+                value = self._assign(left, operator, self._branch(self._visit(left), tree["right"]))
             case {"type": "AssignmentExpression", "operator": operator}:
                 value = self._assign(tree["left"], operator, self._visit(tree["right"]))
             case {"type": "UpdateExpression", "operator": operator}:
@@ -389,6 +391,9 @@ class ContextWrites:
         if callee["type"] == "MemberExpression":
             owner, name = self._visit(callee["object"]), self._name(callee, "property")
             function = owner.properties.get(name, Value()).function
+            for method in owner.properties.values() if "*" in name else ():  # a table of handlers
+                call = {"type": "CallExpression", "callee": method.function, "arguments": []}
+                self._branch(self._visit(callee["property"]), method.function and call)
         else:
             owner, name, function = Value(), callee.get("name", ""), self._visit(callee).function
         arguments = [self._visit(each) for each in argument_trees]
@@ -402,12 +407,15 @@ class ContextWrites:
         if (has_callback or name in _TIMERS) and not is_on_node:
             self._after += (self._wait(is_endless=name in _REPEATING),)
         item = self._member(owner, "*")
-        for each in arguments:
-            if each.function is not None:
-                self._invoke(each.function, arguments[2:] if name in _TIMERS else [item])
+        given = arguments[2:] if name in _TIMERS else [item]
+        results = [self._invoke(each.function, given) for each in arguments if each.function]
         self._after = earlier
         if name in ("at", "find", "findLast"):
             return item
+        if name == "filter" and owner.place:  # what follows depends on its test
+            self._branches += (Branch(_derived(results).reads),)
+        if name in ("filter", "slice", "sort", "toSorted", "values") and owner.place:
+            return owner  # the result has the same items
         return _derived([owner, *arguments])
 
     def _access(self, owner: Place, method: str, arguments: Sequence[Value]) -> Value | None:
