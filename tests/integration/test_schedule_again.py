@@ -11,6 +11,7 @@ from notebook_driver import Notebook as Book
 from waiting import wait_until
 
 import vgd_kernel as vgd
+from vgd_kernel.cli.main import main
 from vgd_kernel.features.jobs.notebook import generated_files, schedule_calls, submission
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook import server
@@ -283,7 +284,7 @@ def test_a_canvas_compares_and_updates_the_copies_of_its_flow(session):
     session.client.remove("rides")
 
 
-def test_updating_a_deployment_computes_its_table_again(session, tmp_path, caplog):
+def test_updating_a_deployment_computes_its_table_again(session, tmp_path, caplog, capsys):
     source, result = tmp_path / "orders.csv", tmp_path / "large.csv"
     source.write_text("qty\n10\n20\n30\n")
     flow = vgd.Flow("orders")
@@ -301,6 +302,9 @@ def test_updating_a_deployment_computes_its_table_again(session, tmp_path, caplo
         assert 'kind="full"' in caplog.text
         flow.deploy(kind="full")
         wait_until(lambda: result.read_text().split() == ["qty", "10", "20", "30"])
+        flow.save(file := tmp_path / "orders.flow.json")
+        assert main(["deploy", str(file)]) == 0
+        assert "--kind full" in capsys.readouterr().err
     finally:
         deployment.remove()
 

@@ -8,6 +8,7 @@ import pytest
 
 from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.engine.state.contexts import Contexts
+from vgd_kernel.engine.state.resumed_loops import loop_starts
 from vgd_kernel.engine.state.stale_locks import release_stale_locks
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.services.contexts.persistence import FilePersister
@@ -352,3 +353,29 @@ async def test_a_lock_that_no_analysis_finds_is_still_logged(make_palette, tmp_p
         async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
             await flow.ask("f")
         assert sum("and restored 'k'" in line for line in flow.log) == count
+
+
+def wired(id, type, *receivers, **fields):
+    return {"id": id, "z": "t", "type": type, "wires": [list(receivers)], **fields}
+
+
+CALLED = [wired("in", "link in", "wait"), wired("next", "link out", mode="return")]
+BACK = wired("next", "junction", "poll")
+
+
+@pytest.mark.parametrize(
+    ("nodes", "expected"),
+    [
+        ([wired("poll", "link call", "poll", links=["in"]), *CALLED], [True]),
+        ([wired("poll", "link call", links=["in"]), *CALLED], []),
+        ([wired("poll", "change"), wired("c", "complete", "wait", scope=["poll"]), BACK], [True]),
+        ([wired("poll", "change"), wired("c", "catch", "wait"), BACK], [True]),
+        ([wired("poll", "change"), wired("c", "catch", "wait")], []),
+        ([wired("poll", "change", "wait"), wired("i", "inject", "poll", repeat=1), BACK], [False]),
+    ],
+)
+def test_a_loop_is_found_through_calls_and_listeners(nodes, expected):
+    own = [wired("start", "inject", "poll", once=True), wired("wait", "delay", "next"), *nodes]
+    plan = compile_flow(FlowDocument([{"id": "t", "type": "tab"}, *own]), installed(), {})
+    assert len(plan.nodes) == len(own)
+    assert [each.is_redundant for each in loop_starts(plan.nodes, {"wait"})] == expected

@@ -478,7 +478,8 @@ class Hosts:
             node = components.nodes[id]
             if is_redundant and id not in self.islands_of(plan).hosted:
                 self._resumed.append(node)
-                components.reports.log(node, "info", f"{text}, so it sends none at this start.")
+                advice = "If its message also sets something up, do that in On Start."
+                components.reports.log(node, "info", f"{text}, so it sends none now. {advice}")
             else:
                 advice = "If that adds one at each restart, first send msg.reset to its delay node."
                 components.reports.log(node, "warn", f"{text}, and gets a new one. {advice}")

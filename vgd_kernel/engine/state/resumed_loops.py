@@ -10,7 +10,8 @@ from typing import NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.state.stale_locks import neighbors
-from vgd_kernel.model.distribution.shared_state import texts_in
+from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in
+from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable
 
 _PASSING = frozenset({"change", "debug", "function", "inject", "junction", "link in", "link out"})
@@ -30,18 +31,49 @@ def loop_starts(nodes: Mapping[str, NodePlan], holding: Collection[str]) -> Iter
     if not starts:
         return
     receivers, senders = neighbors(nodes)
+    wired = {id: list(each) for id, each in receivers.items()}
+    for sender, receiver in _unwired_paths(nodes, wired):
+        receivers[sender].append(receiver)
+        senders[receiver].append(sender)
     for holder in nodes.keys() & holding:
         upstream = reachable(senders[holder], senders.__getitem__)
         loop = set(reachable(receivers[holder], receivers.__getitem__)).intersection(upstream)
         sources = [nodes[id] for id in upstream if not senders[id]]
         is_closed = all(map(_is_single_inject, sources))  # else the message may be other work
         own = starts.intersection(upstream) if loop else set()
-        outside = {id: [to for to in receivers[id] if to not in loop] for id in nodes if own}
+        outside = {id: [to for to in wired[id] if to not in loop] for id in nodes if own}
         for id in own:
             before = (nodes[each] for each in reachable([id], outside.__getitem__))
             is_only_start = is_closed and len(own) == 1 and _is_single_inject(nodes[id])
             yield LoopStart(id, is_only_start and all(map(_only_passes, before)))
         starts -= own
+
+
+def _unwired_paths(
+    nodes: Mapping[str, NodePlan], receivers: Mapping[str, list[str]]
+) -> Iterator[tuple[str, str]]:
+    """Yield the sender and receiver of each link call, its returns, and each listener."""
+    for id, node in nodes.items():
+        entry = node.entry
+        if node.builtin_type == "link call":
+            targets = [
+                each
+                for each, other in nodes.items()
+                if other.builtin_type == "link in"
+                and (calls_by_name(entry) or each in (entry.get("links") or ()))
+            ]
+            yield from ((id, target) for target in targets)
+            for each in reachable(targets, receivers.__getitem__):
+                if nodes[each].entry.get("mode") == "return":
+                    yield from ((each, receiver) for receiver in receivers[id])
+        elif node.builtin_type in LISTENERS:
+            scope = entry.get("scope")
+            if not isinstance(scope, list):  # its own handlers would always form a loop
+                tab = {each for each, other in nodes.items() if other.container == node.container}
+                handlers = reachable([id], receivers.__getitem__)
+                others = tab.difference(handlers)
+                scope = reachable(others, receivers.__getitem__)
+            yield from ((each, id) for each in scope if each in nodes)
 
 
 def _is_single_inject(node: NodePlan) -> bool:
