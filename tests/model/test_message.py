@@ -72,6 +72,7 @@ def test_values_are_written_in_node_reds_forms() -> None:
 def test_a_table_is_written_with_its_first_200_rows_and_its_length() -> None:
     written = to_jsonable(pd.DataFrame({"a": range(500)}))
     assert (written["type"], written["columns"], written["rows"]) == ("DataFrame", ["a"], 500)
+    assert to_jsonable(pd.DataFrame({"a": [2**53 + 1], "b": [0.5]}))["data"] == [[2**53 + 1, 0.5]]
     assert len(written["data"]) == 200
 
 

@@ -285,7 +285,7 @@ class JobValidator:
             path = self.path(job.target)
             unknown = undeclared(path, [*values, *([into] if into else [])])
             known = read_parameters(path) or {}
-            return [*unknown, *type_warnings(known, revealed(self._secrets, values))]
+            return [*unknown, *type_warnings(known, revealed(self._secrets, values), into)]
         except TargetError:
             return []  # the run says so
 

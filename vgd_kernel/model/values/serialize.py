@@ -192,6 +192,8 @@ def _convert_other(
         return [_convert(item, path, around, strict=strict, numbers=numbers) for item in value]
     if hasattr(value, "to_dict") and hasattr(value, "columns"):
         head = value.head(MAX_ROWS)
+        if hasattr(head, "itertuples") and head.to_numpy().dtype.kind == "f":
+            head = head.astype(object)  # a common type would round long integers
         return {
             "type": "DataFrame",
             "columns": [redact(str(column)) for column in head.columns],

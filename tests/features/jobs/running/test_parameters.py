@@ -10,6 +10,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     ParameterError,
     TargetError,
     in_types,
+    object_source,
     type_warnings,
 )
 from vgd_kernel.features.jobs.running.targets import read_parameters, typed_values, undeclared
@@ -263,3 +264,23 @@ def test_a_number_parameter_does_not_round_a_long_id(as_given, number, shown):
     values = in_types({"id": Parameter("id", 1, "float")}, {"id": as_given(number)}, of="the flow")
     assert repr(values["id"]) == shown
     assert constant_input(values["id"], "str") == str(number)
+
+
+@pytest.mark.parametrize(
+    ("source", "given", "expected"),
+    [
+        ("a: date = date(2020, 1, 1)", "2026-12-30", "datetime.date(2026, 12, 30)"),
+        ("a: datetime | None = None", "2026-12-30T06:00", "datetime.datetime(2026, 12, 30, 6, 0)"),
+        ("a: Decimal = Decimal(1)", "19.90", "Decimal('19.90')"),
+        ("a: decimal.Decimal = None", 2.675, "Decimal('2.675')"),
+        ("a: date = date.today()", "yesterday", ""),
+        ("a = date.today()", "2026-12-30", ""),
+        ("a = Decimal(1)", "19.90", ""),
+    ],
+)
+def test_dates_and_decimals_are_converted_or_get_a_warning(tmp_path, source, given, expected):
+    known = read_parameters(notebook(tmp_path / "a.ipynb", source))
+    code = object_source(known["a"], given)
+    assert (code and repr(eval(code))) == expected
+    assert len(type_warnings(known, {"a": given})) == (not expected)
+    assert not type_warnings(known, {"a": given}, due="a")

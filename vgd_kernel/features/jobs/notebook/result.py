@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 import sys
 from datetime import date
+from decimal import Decimal
 from pathlib import Path
 from typing import Any
 
@@ -57,6 +58,10 @@ def _change(value: Any) -> str:
         return max(map(_change, value), default="")
     if isinstance(value, float) and not math.isfinite(value):
         return "NaN and infinity become None"
+    if hasattr(type(value), "reset_index"):
+        return "tables lose their index and types, and a DataFrame keeps 200 rows; pass a file"
+    if isinstance(value, Decimal):
+        return "decimals become floats or text; declare the next step's parameter as Decimal"
     return "dates become text" if isinstance(value, date) else ""
 
 

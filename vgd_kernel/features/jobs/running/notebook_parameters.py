@@ -110,6 +110,9 @@ def _parse(source: str) -> dict[str, Parameter]:
         time_type = kind if kind in _TIME_TYPES else ""
         if not time_type and kind not in TYPES:
             time_type = _time_type(statement.value)
+        is_decimal = "Decimal" in (kind, _last_name(getattr(statement.value, "func", None)))
+        object_type = "" if default is not None else "Decimal" if is_decimal else time_type
+        is_converted = bool(object_type) and kind == object_type
         kind = kind if kind in TYPES else ""
         for target in targets:
             if isinstance(target, ast.Name):
@@ -122,6 +125,8 @@ def _parse(source: str) -> dict[str, Parameter]:
                     time_type,
                     _time_format(statement.value),
                     is_inferred=bool(kind) and not is_declared,
+                    object_type=object_type,
+                    is_converted=is_converted,
                 )
     return parameters
 

@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import TargetError, due_source
+from vgd_kernel.features.jobs.running.parameters import TargetError, due_source, object_source
 from vgd_kernel.features.jobs.running.results import notebook_results
 from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.security.redaction import conceal
@@ -140,7 +140,7 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
         prepared.metadata["kernelspec"] = {
             "name": kernel, "display_name": spec.display_name, "language": spec.language,
         }  # fmt: skip
-    _inject_time_object(prepared, task)
+    _inject_objects(prepared, task)
     name = papermill_engines.nb_kernel_name(None, prepared, kernel)
     if task["secrets"]:  # they are assigned after the injected cell, by code that is not saved
         hidden = {k: v for k, v in task["parameters"].items() if v != task["shown"][k]}
@@ -166,14 +166,15 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     return executed
 
 
-def _inject_time_object(prepared: Any, task: Mapping[str, Any]) -> None:
-    """Turn the due time into the date or datetime that its parameter is; papermill injects text."""
-    name = task["due_parameter"]
-    parameter = (notebook_parameters(prepared) or {}).get(name) if name else None
-    value = task["parameters"].get(name)
-    if parameter is not None and parameter.time_type and value is not None:
-        cell = next(cell for cell in prepared.cells if _count([cell], _INJECTED))
-        cell.source += f"{name} = {due_source(parameter, value)}\n"
+def _inject_objects(prepared: Any, task: Mapping[str, Any]) -> None:
+    """Give the due time and declared dates and decimals their types; papermill injects JSON."""
+    for name, parameter in (notebook_parameters(prepared) or {}).items():
+        if (value := task["shown"].get(name)) is None:
+            continue
+        is_due = name == task["due_parameter"] and parameter.time_type
+        if source := (due_source if is_due else object_source)(parameter, value):
+            cell = next(cell for cell in prepared.cells if _count([cell], _INJECTED))
+            cell.source += f"{name} = {source}\n"
 
 
 def _raise_for_errors(executed: Any, output: str) -> None:

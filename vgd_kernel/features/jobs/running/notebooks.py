@@ -175,7 +175,10 @@ class Notebooks:
         if due is not None and due.kind not in NOT_FOR_TIMES:
             values.setdefault(due.name, due_value(due, self._due_time))
         typed = in_types(known, values, of=f"the notebook {notebook.name}", more=True)
-        warnings = [*undeclared(notebook, explicit), *type_warnings(known, values)]
+        warnings = [
+            *undeclared(notebook, explicit),
+            *type_warnings(known, values, self._due_parameter),
+        ]
         constants = [] if known else untagged(data)
         ignored = [name for name in constants if name in offered or name in explicit]
         return typed, warnings, [name for name in known if name not in values], ignored

@@ -7,6 +7,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from datetime import date, datetime
+from decimal import Decimal
 from keyword import iskeyword
 from pathlib import Path
 from typing import Any
@@ -33,6 +34,7 @@ NOT_FOR_TIMES = ("bool", "list", "dict")
 _CONSTRUCTORS = {
     "date": '__import__("datetime").date.fromisoformat({!r})',
     "datetime": '__import__("datetime").datetime.fromisoformat({!r})',
+    "Decimal": '__import__("decimal").Decimal({!r})',
     "Timestamp": '__import__("pandas").Timestamp({!r})',
 }
 """They bind no names: a notebook's ``datetime`` may be the module or the class."""
@@ -78,6 +80,8 @@ class Parameter:
         time_type: ``date``, ``datetime`` or ``Timestamp`` when it is such an object, else empty.
         time_format: The ``strftime`` format in which its default is computed; may be empty.
         is_inferred: ``kind`` is only the type of the default, so other values are accepted too.
+        object_type: Its ``time_type``, or ``Decimal``: a type that JSON lacks.
+        is_converted: An annotation declares that type, and the default is not text or a number.
     """
 
     name: str
@@ -88,6 +92,8 @@ class Parameter:
     time_type: str = ""
     time_format: str = ""
     is_inferred: bool = False
+    object_type: str = ""
+    is_converted: bool = False
 
 
 def read_text(text: str) -> Any:
@@ -154,8 +160,10 @@ def in_types(
     return values
 
 
-def type_warnings(known: Mapping[str, Parameter], arguments: Mapping[str, Any]) -> list[str]:
-    """Return a warning for each value that is accepted although its default has another type."""
+def type_warnings(
+    known: Mapping[str, Parameter], arguments: Mapping[str, Any], due: str = ""
+) -> list[str]:
+    """Warn of values whose default has another type; ``due`` names the due time's parameter."""
     warnings = []
     for name, value in arguments.items():
         parameter = known.get(name)
@@ -164,7 +172,25 @@ def type_warnings(known: Mapping[str, Parameter], arguments: Mapping[str, Any]) 
                 f"The parameter {name!r} gets {value!r}, but its default {parameter.default!r} has "
                 f"the type {parameter.kind}. The value is passed anyway. Check it for typos."
             )
+        kind = parameter.object_type if parameter and name != due and value is not None else ""
+        if parameter and kind and not object_source(parameter, value):
+            advice = "Check its format" if parameter.is_converted else f"Declare `{name}: {kind}`"
+            warnings.append(
+                f"The parameter {name!r} gets a {type(value).__name__}, not a {kind}. {advice}."
+            )
     return warnings
+
+
+def object_source(parameter: Parameter, value: Any) -> str:
+    """Return Python code for a value as its declared ``object_type``; else an empty string."""
+    if not parameter.is_converted:
+        return ""
+    parsers: dict[str, Any] = {"date": date.fromisoformat, "Decimal": Decimal}
+    try:
+        parsers.get(parameter.object_type, datetime.fromisoformat)(str(value))
+    except (ValueError, ArithmeticError):
+        return ""
+    return _CONSTRUCTORS[parameter.object_type].format(str(value))
 
 
 def _fits(parameter: Parameter, value: Any) -> bool:
