@@ -13,13 +13,13 @@ notebooks:
     - |
       import pandas as pd
 
-      from vgd_kernel import result
+      from vgd_kernel import output, result
 
       prices = pd.read_csv("stocks.csv", index_col="date").tail(weeks)
       growth = prices.iloc[-1] / prices.iloc[0] - 1
-      prices[growth.idxmax()].to_csv("best_stock.csv")
+      prices[growth.idxmax()].to_csv(output("best_stock.csv"))
       result("company", growth.idxmax())
-      result("prices_file", "best_stock.csv")
+      result("prices_file", str(output("best_stock.csv")))
       growth
   weekly_moves.ipynb:
     - |
