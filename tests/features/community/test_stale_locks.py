@@ -21,6 +21,9 @@ READ = {"type": "change", "rules": [{"t": "set", "p": "was", "to": "k", "tot": "
 END = {"wires": [[]]}
 REQUEST = {"type": "http request"}
 SWITCH = {"type": "switch", "property": "k", "propertyType": "flow", "rules": [{"t": "null"}]}
+FORMULA = SWITCH | {"property": "$flowContext('k')", "propertyType": "jsonata"}
+COMPARE = {"type": "switch", "rules": [{"t": "neq", "v": "k", "vt": "flow"}]}
+PREVIOUS = {"type": "switch", "property": "payload", "rules": [{"t": "neq", "v": "", "vt": "prev"}]}
 
 
 def change(to):
@@ -66,6 +69,7 @@ def restore(values, *chain, holding=()):
         (3, [TAKE.replace("true", "9") + "setInterval(() => flow.set('k', flow.get('k') - 1), 9)"]),
         (2, [f"flow.set('k', flow.get('k') + 1); {SLEEP} flow.set('k', flow.get('k') - 1)"]),
         (True, [TAKE, REQUEST, FREE]),
+        (True, [FORMULA, change("true"), "setInterval(tick, 9)"]),
         (True, [f"const on = {{false() {{ flow.set('k', true); {TIMER} }}}}; on[flow.get('k')]()"]),
         (True, [READ, change("true"), "if (!msg.was) setInterval(tick, 9)"]),
         (True, [TAKE + "return {action: 'subscribe', topic: 'a'}"]),
@@ -169,6 +173,7 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [change("true") | END, REQUEST, FREE]),
         (9, [TAKE.replace("true", "msg.payload.kwh") + "setInterval(tick, 9)"]),
         (True, [TAKE, REQUEST]),
+        ("day", [COMPARE, "flow.set('k', msg.payload)", "setInterval(tick, 9)"]),
         (1, ["if (!flow.keys().length) { flow.set('k', 1); setInterval(tick, 9) }"]),
         (True, [TAKE + "Number.prototype.pad = String"]),
         (7, [{"initialize": "if (!flow.get('k')) { flow.set('k', 0); toF = c => c * 1.8 + 32 }"}]),
@@ -249,10 +254,11 @@ async def test_a_timer_starts_again_after_nodejs_has_crashed(make_palette):
 @pytest.mark.integration
 @pytest.mark.asyncio
 @pytest.mark.parametrize(("timer", "passed"), [("setInterval", [1, 1]), ("setTimeout", [1, 0])])
-async def test_a_filter_lets_an_interval_start_again(make_palette, tmp_path, timer, passed):
+@pytest.mark.parametrize("node", [{"type": "rbe"}, PREVIOUS])
+async def test_a_filter_lets_an_interval_start_again(make_palette, tmp_path, node, timer, passed):
     code = f"{timer}(() => {{}}, 50); return msg"
     entries = [
-        {"id": "changed", "type": "rbe", "wires": [["f"]]},
+        {"id": "changed", **node, "wires": [["f"]]},
         {"id": "f", "type": "function", "func": code, "wires": [["out"]]},
     ]
     for count in passed:
@@ -371,6 +377,8 @@ BACK = wired("next", "junction", "poll")
         ([wired("poll", "change"), wired("c", "complete", "wait", scope=["poll"]), BACK], [True]),
         ([wired("poll", "change"), wired("c", "catch", "wait"), BACK], [True]),
         ([wired("poll", "change"), wired("c", "catch", "wait")], []),
+        ([wired("poll", "function", "wait", func="msg.a = new Map(); return msg"), BACK], [False]),
+        ([wired("poll", "function", "wait", initialize="flow.set('a', 1)"), BACK], [False]),
         ([wired("poll", "change", "wait"), wired("i", "inject", "poll", repeat=1), BACK], [False]),
     ],
 )

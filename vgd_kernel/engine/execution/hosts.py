@@ -456,7 +456,7 @@ class Hosts:
 
     def release_locks(self, restarted: Iterable[str]) -> None:
         """Release the locks in contexts that the ended timers and calls of some nodes held."""
-        from vgd_kernel.engine.state.stale_locks import keys_beside_timers, release_stale_locks
+        from vgd_kernel.engine.state.stale_locks import release_stale_locks, state_beside_timers
 
         components = self._components
         nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
@@ -464,9 +464,9 @@ class Hosts:
         warnings = list(release_stale_locks(components.contexts, nodes, ids, holding))
         for id, text in warnings:
             components.reports.log(components.nodes.get(id), "warn", text)
-        for id in sorted(set(ids).difference(dict(warnings))):
-            if note := keys_beside_timers(components.contexts, nodes[id]):
-                components.reports.log(components.nodes.get(id), "info", note)
+        others = sorted(set(ids).difference(dict(warnings)))
+        for id, text in state_beside_timers(components.contexts, nodes, others):
+            components.reports.log(components.nodes.get(id), "info", text)
 
     def resume_loops(self) -> None:
         """Keep start-up messages out of the loops that have a restored one, or else warn."""

@@ -13,6 +13,7 @@ from vgd_kernel.engine.state.stale_locks import neighbors
 from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable
+from vgd_kernel.model.js.fast_path import differences
 
 _PASSING = frozenset({"change", "debug", "function", "inject", "junction", "link in", "link out"})
 _HAS_EFFECT = re.compile(r"\b(?:context|flow|global|setInterval|this)")
@@ -35,6 +36,11 @@ def loop_starts(nodes: Mapping[str, NodePlan], holding: Collection[str]) -> Iter
     for sender, receiver in _unwired_paths(nodes, wired):
         receivers[sender].append(receiver)
         senders[receiver].append(sender)
+    # such code may need a new message: one with live objects, or with a value from On Start
+    inexact = set(differences(node.entry for node in nodes.values()))
+    inexact.update(
+        id for id, node in nodes.items() if _HAS_EFFECT.search(str(node.entry.get("initialize")))
+    )
     for holder in nodes.keys() & holding:
         upstream = reachable(senders[holder], senders.__getitem__)
         loop = set(reachable(receivers[holder], receivers.__getitem__)).intersection(upstream)
@@ -44,8 +50,9 @@ def loop_starts(nodes: Mapping[str, NodePlan], holding: Collection[str]) -> Iter
         outside = {id: [to for to in wired[id] if to not in loop] for id in nodes if own}
         for id in own:
             before = (nodes[each] for each in reachable([id], outside.__getitem__))
+            is_plain = inexact.isdisjoint(upstream) and all(map(_only_passes, before))
             is_only_start = is_closed and len(own) == 1 and _is_single_inject(nodes[id])
-            yield LoopStart(id, is_only_start and all(map(_only_passes, before)))
+            yield LoopStart(id, is_only_start and is_plain)
         starts -= own
 
 

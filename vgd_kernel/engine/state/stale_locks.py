@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
+from vgd_kernel.model.distribution.shared_state import texts_in
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import ExpressionError, VgdError
 from vgd_kernel.model.js.context_writes import (
@@ -43,6 +44,8 @@ _CALLERS = frozenset(
 """The core nodes that wait, and whose messages a restart may drop."""
 
 _WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
+_JSONATA_READ = re.compile(r"""\$(flow|global)Context\(\s*['"]([^'"]+)""")
+_TIMER_WORDS = frozenset({"await", "setInterval", "setTimeout", "then"})
 _ENDED = "The restart ended anything that it had started"
 _MAX_NAMES = 20
 
@@ -74,7 +77,8 @@ def release_stale_locks(
     filters = {
         id: previous
         for id, node in nodes.items()
-        if node.builtin_type == "rbe" and (previous := contexts.states.get(id, {}).get("previous"))
+        if node.builtin_type in ("rbe", "switch")
+        and (previous := contexts.states.get(id, {}).get("previous"))
     }
     gates = {
         id
@@ -125,25 +129,36 @@ def release_stale_locks(
             yield id, f"{text}: {_names(kept)}. {advice}"
 
 
-def keys_beside_timers(contexts: Contexts, node: NodePlan) -> str:
-    """Return a note on the restored keys of a function with timers, or an empty string.
+def state_beside_timers(
+    contexts: Contexts, nodes: Mapping[str, NodePlan], ids: Iterable[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield the functions with timers, each with a note on the state restored in or before it.
 
-    It relies on no analysis, and so also names the locks that `release_stale_locks` cannot see.
+    It reads no syntax, and so also names the locks that `release_stale_locks` cannot see.
     """
-    source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
-    words = set(re.findall(r"\w+", source))
-    if words.isdisjoint({"await", "setInterval", "setTimeout", "then"}):
-        return ""
-    own = contexts.node_scope(node.id, node.container)
-    paths = [
-        (scope, key)
-        for store in contexts.stores.values()
-        for scope in ((own, node.container, GLOBAL) if store.backend is None else ())
-        for key in store.last_known.get(scope, ())
-        if scope == own or not words.isdisjoint(re.findall(r"^\w+", str(key)))
-    ]
-    advice = "If one of them marks a timer as running, reset it in On Start."
-    return f"{_ENDED}, and restored {_names(paths)}. {advice}" if paths else ""
+    timed = [id for id in ids if _is_script(nodes[id]) and _words(nodes[id]) & _TIMER_WORDS]
+    senders = neighbors(nodes)[1] if timed else {}
+    stores = [store for store in contexts.stores.values() if store.backend is None]
+    for id in timed:
+        paths = []
+        for node in map(nodes.__getitem__, reachable([id], senders.__getitem__)):
+            own, words = contexts.node_scope(node.id, node.container), _words(node)
+            paths += [
+                (scope, key)
+                for store in stores
+                for scope in (own, node.container, GLOBAL)
+                for key in store.last_known.get(scope, ())
+                if scope == own or not words.isdisjoint(re.findall(r"^\w+", str(key)))
+            ]
+            if contexts.states.get(node.id):
+                paths.append((own, f"the state of {node.label}"))
+        if paths:
+            advice = "If one of them keeps a timer from starting, reset it at start-up."
+            yield id, f"{_ENDED}, and restored {_names(paths)}. {advice}"
+
+
+def _words(node: NodePlan) -> set[str]:
+    return {word for _, text in texts_in(node.entry) for word in re.findall(r"\w+", text)}
 
 
 def _may_be_taken(write: Write, value: Any, released: Iterable[Lock]) -> bool:
@@ -494,10 +509,14 @@ def _core_writes(node: NodePlan, scopes: Mapping[str, str]) -> ContextWrites:
     def place(scope: str, path: Any) -> Place:
         return result.locate((escape(scopes[scope]),), escape(str(path)))
 
+    for _, text in texts_in(entry):
+        result.reads.update(place(*each) for each in _JSONATA_READ.findall(text))
     if node.builtin_type in _CALLERS:
         result.waits.append(Wait())
-    elif node.builtin_type == "switch" and entry.get("propertyType") in scopes:
-        result.reads.add(place(entry["propertyType"], entry.get("property")))
+    elif node.builtin_type == "switch":
+        inputs = [(entry.get("propertyType"), entry.get("property"))]
+        inputs += [(rule.get("vt"), rule.get("v")) for rule in entry.get("rules") or ()]
+        result.reads.update(place(str(scope), path) for scope, path in inputs if scope in scopes)
     elif node.builtin_type == "change":
         for rule in entry.get("rules") or ():
             if rule.get("pt") in scopes:

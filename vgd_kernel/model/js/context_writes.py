@@ -392,7 +392,7 @@ class ContextWrites:
             owner, name = self._visit(callee["object"]), self._name(callee, "property")
             function = owner.properties.get(name, Value()).function
             for method in owner.properties.values() if "*" in name else ():  # a table of handlers
-                call = {"type": "CallExpression", "callee": method.function, "arguments": []}
+                call: Tree = {"type": "CallExpression", "callee": method.function, "arguments": []}
                 self._branch(self._visit(callee["property"]), method.function and call)
         else:
             owner, name, function = Value(), callee.get("name", ""), self._visit(callee).function
