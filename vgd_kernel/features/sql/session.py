@@ -411,6 +411,9 @@ class Session:
         fetched.warnings.update(
             x for x in losses if fetched.changed or NO_NANOSECONDS in x or NO_ORDER in x
         )
+        returned = tuple(f'Column "{name}" was written as JSON' for name in fetched.columns)
+        for table in message.tables:
+            fetched.warnings.update(x for x in table.losses if x.startswith(returned))
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)

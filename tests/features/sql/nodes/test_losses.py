@@ -571,6 +571,15 @@ def test_the_name_of_a_zone_is_reported_as_lost_and_as_guessed(stack):
 
 
 @pytest.mark.integration
+@pytest.mark.parametrize(("column", "is_named"), [("lines", True), ("id", False)])
+def test_nested_types_that_a_query_loses_get_a_warning(stack, url, column, is_named):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    live = desk.start(f"SELECT {column} FROM payload", output="dataframe")
+    call(live, payload=pa.table({"id": [1], "lines": [[{"net": Decimal("1.10")}]]}))
+    assert ('"lines" was written as JSON' in str([x.text for x in live.logs()])) == is_named
+
+
+@pytest.mark.integration
 def test_wider_result_types_are_logged(stack, url):
     sql = "SELECT 1::int2 a, 1::real b, 1::numeric(12,2) c, 1::int8 d"
     live = Desk(stack, engine="server", credentials={"url": url}).start(sql, output="dataframe")

@@ -656,6 +656,16 @@ def test_text_without_values_says_how_to_get_one_type_of_number():
         assert (cells.type, warnings) == (pa.float64(), [])
 
 
+@pytest.mark.parametrize(("formula", "cell"), [("s + 1", "007"), ("date(s)", "2024-01-01T00:00Z")])
+def test_a_type_that_no_value_decides_gets_a_warning(formula, cell):
+    for rows in (0, 1):
+        assert ("has no values" in str(calculated(formula, s=pa.array([cell])[:rows])[1])) != rows
+
+
+def test_a_dropped_currency_is_logged():
+    assert '"p" was read without its unit, £' in str(read("id,p\n3,£5.00\n").notes)
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

@@ -158,7 +158,7 @@ def run(arguments: argparse.Namespace) -> int:
         if is_partial and sends_at_start(document, registry):
             say(
                 "vgd: warning: Unchanged sources do not send again, so results may be those of the "
-                "earlier revision. To compute them now, deploy with --kind full.",
+                "earlier revision, or a join may wait. To send now, deploy with --kind full.",
                 error=True,
             )
         return report(client, deployment, arguments)

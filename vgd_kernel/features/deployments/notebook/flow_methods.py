@@ -194,7 +194,7 @@ class FlowDeployments(BaseFlow):
         if kind == "nodes" and deployed["revision"] > 1 and restart_kind(self) != kind:
             notes.append(
                 "Unchanged nodes do not read their tables again, so results may be those of the "
-                'earlier revision. To compute them now, deploy with kind="full".'
+                'earlier revision, or a join may wait. To read them now, deploy with kind="full".'
             )
         for note in filter(None, notes):
             logging.getLogger(__name__).warning('Deployment "%s": %s', name, note)

@@ -8,7 +8,7 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import cells, read_number
+from vgd_kernel.features.tables.nodes._columns import cells, read_number, warn_of_unknown_type
 from vgd_kernel.features.tables.nodes._expression import ExpressionText, operate, value_of
 from vgd_kernel.features.tables.nodes._expression_functions import TERMS
 from vgd_kernel.features.tables.nodes._expression_parser import parse
@@ -103,12 +103,11 @@ class AddColumn(TableStep):
     expression: ExpressionText = text_field("", title="Expression")
 
     def write(self, table: Table) -> Iterator[str]:
-        is_conversion = False
         if self.mode == "calculate":
             value, divides = self._calculated(table), self.operator == "/"
         elif self.expression.strip():
-            value = value_of(Scope(table, "expression"), syntax := parse(self.expression))
-            divides, is_conversion = "/" in self.expression, syntax.value == "number"
+            value = value_of(Scope(table, "expression"), parse(self.expression))
+            divides = "/" in self.expression
         else:
             return
         if value is None:
@@ -133,12 +132,8 @@ class AddColumn(TableStep):
                 "so it has no fixed number of places, and files may get different types. Use "
                 "round(…, 2) for fixed places, or number(…) around the decimals for floats."
             )
-        is_parsed = code.startswith("parse_numbers(") and is_conversion
-        if is_parsed and table.frame is not None and not table.frame[name].count():
-            table.warn(
-                f'Column "{name}" has no values, so it has floats, but whole numbers would give '
-                "integers. For floats every time, use number(…) * 1.0."
-            )
+        if not (divides or "." in self.expression + self.number):  # these give floats anyway
+            warn_of_unknown_type(table, name, code)
         if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np
 

@@ -14,6 +14,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     has_lists,
     parsed_dates,
     texts,
+    warn_of_unknown_type,
     warn_of_unsure_zone,
     without_zone,
 )
@@ -232,6 +233,7 @@ class DatesAndTexts(TableStep):
         if self.action in ("part", "length"):
             code = f"keep_integers({code})"
         yield table.assign({target: code})
+        warn_of_unknown_type(table, target, code)
 
     def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
         frame, warnings, code = super()._apply(values)

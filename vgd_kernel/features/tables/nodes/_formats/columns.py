@@ -475,6 +475,8 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
         )
     if typed.rule.is_percent:
         reading.notes.append(f"Column {quoted(name)} contains percentages: 50% is read as 0.5.")
+    elif typed.rule.unit and typed.rule.kind == "number":
+        reading.notes.append(f"Column {quoted(name)} was read without its unit, {typed.rule.unit}.")
     if any("%y" in format for format in typed.rule.formats):
         year = pc.max(pc.year(typed.values)).as_py() or 0
         if _FAR_YEAR <= year <= 2068:  # strptime reads 69 as 1969

@@ -485,6 +485,7 @@ def as_declared(frame: Any, *sources: Any) -> Any:
 __all__ = (
     "as_declared",
     "as_objects",
+    "has_source_type",
     "held_columns",
     "is_guessed_zone",
     "note_unscaled",
