@@ -14,6 +14,7 @@ from vgd_kernel.services.client import Client
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(300)]
 
 RUN_S = 120
+LONG_ID = 2**53 + 1
 
 
 def write_report(lab: Lab) -> str:
@@ -61,7 +62,9 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     form.get_by_test_id("job-trigger.cron").fill("99 * * * *")
     expect(form).to_contain_text("Invalid cron expression '99 * * * *'")
     found += violations_of_panel(page, "jobs-wrong")
-    form.get_by_test_id("job-parameters.rows").fill("40")
+    form.get_by_test_id("job-parameters.rows").fill(str(LONG_ID))
+    form.get_by_test_id("job-further-add").click()
+    form.get_by_test_id("job-further-0-1").fill(f"[{LONG_ID}]")
     form.get_by_test_id("job-trigger.cron").fill("30 6 29 2 *")  # never due while this test runs
     expect(form.get_by_test_id("job-next")).to_contain_text("February")
     form.get_by_test_id("job-save").press("Enter")
@@ -74,6 +77,7 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     expect(first).to_contain_text("succeeded", timeout=RUN_S * 1000)
     first.get_by_test_id("run-open").click()
     expect(first).to_contain_text("mean")
+    expect(first.get_by_text(str(LONG_ID), exact=True)).to_have_count(2)  # parameter and result
     first.get_by_test_id("run-log-open").click()
     expect(first.get_by_test_id("run-log")).to_contain_text("rows of north")
     found += violations_of_panel(page, "jobs-run")
@@ -100,6 +104,8 @@ def test_a_notebook_is_scheduled_watched_compared_changed_and_removed(lab: Lab, 
     last = job.get_by_test_id("run").first
     expect(last).to_contain_text("running", timeout=RUN_S * 1000)
     last.get_by_test_id("run-open").click()
+    expect(last).to_contain_text(f"rows{LONG_ID}")
+    expect(last).to_contain_text(f"[{LONG_ID}]")
     found += violations_of_panel(page, "jobs-going")
     last.get_by_test_id("run-cancel").click()
     expect(last.get_by_test_id("run-error")).to_contain_text("cancelled by")

@@ -12,7 +12,6 @@ from axe import prepare, violations
 from lab_driver import Lab, open_lab, picture, read_whole, stand_still
 from playwright.sync_api import FrameLocator, Locator, Page, expect
 from test_sources import drag_from_file_browser
-from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
@@ -201,7 +200,7 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     expect(user.area.get_by_test_id("copy-job-umsatz")).to_contain_text("Runs this file")
     assert 15 < user.take_count() <= 20
 
-    # A chart is added later; the job runs the saved file.
+    # A chart is added later; "Run now" saves the file first.
     user.done()
     user.area.get_by_test_id("tool-fit").click()
     plot = user.add("plot", grouped)
@@ -212,15 +211,12 @@ def test_a_csv_becomes_a_scheduled_report_whose_failure_is_fixed(lab: Lab, page:
     user.area.get_by_test_id("tool-fit").click()
     user.pull_wire(plot, report)
 
-    def is_saved() -> bool:
-        return sum(len(port) for each in read_whole(file) for port in each.get("wires", ())) == 5
-
-    wait_until(is_saved, "the last wire in the file")
-
     # 2. Yesterday's run succeeded. Today's file has a typing error.
     job.get_by_test_id("job-umsatz-open").click()
     job.get_by_test_id("run-now").click()
     last_run = job.get_by_test_id("run").first
+    expect(last_run).to_be_visible()
+    assert sum(len(port) for each in read_whole(file) for port in each.get("wires", ())) == 5
     expect(last_run).to_have_attribute("data-state", "succeeded")
     yesterday = move_runs_back_a_day(lab, "umsatz")
     sales.write_text(NEXT_DAY, "cp1252")

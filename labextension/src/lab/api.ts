@@ -3,6 +3,7 @@
 import { URLExt } from '@jupyterlab/coreutils';
 import { ServerConnection } from '@jupyterlab/services';
 import { isObject, textOf } from '../model/entry.js';
+import { parseExact, stringifyExact } from '../model/exactJson.js';
 import { reasonOf } from '../model/reason.js';
 
 /** The server refused, or did not answer (status 0). */
@@ -33,13 +34,16 @@ export class Api {
     return new Api(this.settings, space);
   }
 
+  /** In jobs and runs, integers beyond 2^53 are bigints. */
   async request(
     method: string,
     path: readonly string[],
     body?: unknown,
     query: Query = {}
   ): Promise<unknown> {
-    return readJson(await this.send(method, path, body, query));
+    // a run's history is for a canvas, whose flow holds no bigints
+    const isExact = (path[0] === 'jobs' || path[0] === 'runs') && path[4] !== 'history';
+    return readJson(await this.send(method, path, body, query), isExact ? parseExact : JSON.parse);
   }
 
   /** Fetches a non-JSON resource, which the browser may cache. */
@@ -61,7 +65,7 @@ export class Api {
     const url = pairs.length > 0 ? `${place}?${new URLSearchParams(pairs).toString()}` : place;
     const init: RequestInit = { ...options, method };
     if (body !== undefined) {
-      init.body = JSON.stringify(body);
+      init.body = stringifyExact(body);
       init.headers = { 'Content-Type': 'application/json' };
     }
     let response: Response;
@@ -119,9 +123,12 @@ function forgeryToken(): Record<string, string> {
   return shown === undefined ? {} : { _xsrf: shown.slice('_xsrf='.length) };
 }
 
-async function readJson(response: Response): Promise<unknown> {
+async function readJson(
+  response: Response,
+  parse: (text: string) => unknown = JSON.parse
+): Promise<unknown> {
   try {
-    return await response.json();
+    return parse(await response.text());
   } catch {
     return null;
   }

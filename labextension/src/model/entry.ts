@@ -1,5 +1,7 @@
 /** The `Entry` type, one object in Node-RED's flows.json, with accessors and JSON helpers. */
 
+import { stringifyExact } from './exactJson.js';
+
 export type Json = null | boolean | number | string | readonly Json[] | JsonObject;
 export interface JsonObject {
   readonly [key: string]: Json;
@@ -26,6 +28,10 @@ export function textOf(value: unknown): string {
   return typeof value === 'string' ? value : '';
 }
 
+export function isNumeric(value: unknown): value is number | bigint {
+  return typeof value === 'number' || typeof value === 'bigint';
+}
+
 export function numberOf(value: unknown): number {
   return typeof value === 'number' ? value : 0;
 }
@@ -42,7 +48,7 @@ export function isTab(entry: Entry): boolean {
 /** A value as input text: strings unchanged, null as empty, anything else as JSON. */
 export function typedText(value: unknown): string {
   if (value === null || value === undefined) return '';
-  return typeof value === 'string' ? value : JSON.stringify(value);
+  return typeof value === 'string' ? value : stringifyExact(value);
 }
 
 /** Entries with a place on a tab: they have a tab (`z`) and a position. */

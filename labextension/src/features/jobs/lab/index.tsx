@@ -43,9 +43,11 @@ const jobsPlugin: JupyterFrontEndPlugin<void> = {
     restorer: ILayoutRestorer | null,
     hub: Hub | null
   ) => {
-    const store = new JobsStore(new Api(app.serviceManager.serverSettings), path => {
-      void app.commands.execute('docmanager:open', { path });
-    });
+    const store = new JobsStore(
+      new Api(app.serviceManager.serverSettings),
+      path => void app.commands.execute('docmanager:open', { path }),
+      path => saveIfChanged(app, path)
+    );
     const panel = new SidePanel({
       id: 'vgd-jobs',
       icon: jobsIcon,

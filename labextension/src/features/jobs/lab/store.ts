@@ -28,10 +28,14 @@ export interface JobsState extends JobsFacts, PanelState {
 }
 
 export class JobsStore extends SideStore<JobsFacts> {
-  /** @param open Opens a file of the server. */
+  /**
+   * @param open Opens a file of the server.
+   * @param save Saves a file if it is open with changes.
+   */
   constructor(
     api: Requests,
-    readonly open: (path: string) => void
+    readonly open: (path: string) => void,
+    private readonly save?: (path: string) => Promise<void>
   ) {
     super(api, { jobs: [], draft: null }, async get => ({
       jobs: parseJobs(await get(['jobs']))
@@ -43,8 +47,11 @@ export class JobsStore extends SideStore<JobsFacts> {
     this.update({ draft });
   }
 
-  /** Also notifies the open canvases, which list their jobs. */
+  /** Saves a job's file before starting runs. Notifies the open canvases, which list their jobs. */
   override async change(method: string, path: readonly string[], body?: unknown): Promise<unknown> {
+    const [, id, ...action] = path;
+    const job = this.getSnapshot().jobs.find(each => each.id === id);
+    if (job && ['runs', 'backfills'].includes(action.join('/'))) await this.save?.(job.target);
     const answer = await super.change(method, path, body);
     window.dispatchEvent(new Event(JOBS_CHANGED));
     return answer;

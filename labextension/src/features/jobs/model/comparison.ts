@@ -1,6 +1,6 @@
 /** Compares the state, duration, parameters and results of two job runs. */
 
-import { sameJson, typedText, type JsonObject } from '../../../model/entry.js';
+import { isNumeric, sameJson, typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, type JobRun } from './jobs.js';
 import { spanText } from '../../../model/time.js';
 
@@ -39,14 +39,14 @@ function rows(kind: Row['kind'], one: JsonObject, other: JsonObject): Row[] {
 }
 
 function row(kind: Row['kind'], name: string, one: unknown, other: unknown): Row {
-  const numbers = typeof one === 'number' && typeof other === 'number';
+  const numbers = isNumeric(one) && isNumeric(other);
   return {
     kind,
     name,
     one: typedText(one),
     other: typedText(other),
     same: sameJson(one, other),
-    change: numbers ? changeText(one, other) : ''
+    change: numbers ? changeText(Number(one), Number(other)) : ''
   };
 }
 

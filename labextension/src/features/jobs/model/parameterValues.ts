@@ -1,6 +1,7 @@
 /** Parses the values entered for job parameters that have no declared type. */
 
 import { isObject, type Json, type JsonObject } from '../../../model/entry.js';
+import { parseExact } from '../../../model/exactJson.js';
 import type { Parameter } from './check.js';
 
 /** Python literals. As a string, even "False" would be truthy. */
@@ -14,7 +15,7 @@ export function readText(text: string): Json {
   if (Object.hasOwn(WORDS, text)) return WORDS[text] ?? null;
   if (SHORT_NUMBER.test(text)) return Number(text);
   try {
-    return JSON.parse(text) as Json;
+    return parseExact(text) as Json;
   } catch {
     return text;
   }

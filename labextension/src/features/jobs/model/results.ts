@@ -1,6 +1,7 @@
 /** Builds charts of a job's results over time. */
 
-import { isObject } from '../../../model/entry.js';
+import { isNumeric, isObject } from '../../../model/entry.js';
+import { stringifyExact } from '../../../model/exactJson.js';
 import { parseFigure, type ChartData } from '../../../model/figure.js';
 import { durationOf, type JobRun } from './jobs.js';
 
@@ -10,8 +11,8 @@ export function chartsOf(runs: readonly JobRun[]): ChartData[] {
   const names = new Set(done.flatMap(run => Object.keys(run.results)));
   const numbers = [...names].flatMap(name =>
     overTime(name, done, run => {
-      const value = run.results[name];
-      return typeof value === 'number' ? value : Number.NaN;
+      const value: unknown = run.results[name];
+      return isNumeric(value) ? Number(value) : Number.NaN;
     })
   );
   return [
@@ -40,7 +41,7 @@ function overTime(
 function figures(run: JobRun | undefined): ChartData[] {
   return Object.entries(run?.results ?? {}).flatMap(([name, value]) => {
     if (!isObject(value) || !Array.isArray(value['data']) || !isObject(value['layout'])) return [];
-    const chart = parseFigure(value);
+    const chart = parseFigure(JSON.parse(stringifyExact(value))); // charts take no bigints
     return [{ ...chart, title: chart.title || name }];
   });
 }

@@ -57,6 +57,7 @@ const request = vi.fn((method: string, path: readonly string[]) => {
   return answer instanceof Error ? Promise.reject(answer) : Promise.resolve(answer);
 });
 const open = vi.fn();
+const save = vi.fn<(path: string) => Promise<void>>();
 
 const pass = (ms: number): Promise<void> =>
   act(async () => {
@@ -73,7 +74,7 @@ const changes = (): unknown[] =>
 
 async function show(given: Answers = {}): Promise<JobsStore> {
   answers = { ...ANSWERS, ...given };
-  const store = new JobsStore({ request, address: path => path }, open);
+  const store = new JobsStore({ request, address: path => path }, open, save);
   render(<JobsView store={store} />);
   await act(async () => {
     store.show(true);
@@ -85,6 +86,7 @@ async function show(given: Answers = {}): Promise<JobsStore> {
 beforeEach(() => {
   vi.useFakeTimers();
   request.mockClear();
+  save.mockReset();
 });
 afterEach(() => {
   vi.useRealTimers();
@@ -112,6 +114,18 @@ describe('the panel of jobs', () => {
       ['POST', ['jobs', 'j1', 'runs'], { parameters: { region: 'west' }, due_time: '' }],
       ['DELETE', ['jobs', 'j1'], undefined]
     ]);
+  });
+
+  it('starts no run until the file is saved, and cancels without saving', async () => {
+    const store = await show();
+    save.mockRejectedValue(new Error('The disk is full.'));
+    await press('job-daily-open');
+    await press('run-now');
+    expect(screen.getByTestId('job-daily').textContent).toContain('The disk is full.');
+    await expect(store.change('POST', ['jobs', 'j1', 'backfills'], {})).rejects.toThrow('full');
+    expect(changes()).toEqual([]);
+    await act(() => store.change('POST', ['jobs', 'j1', 'runs', 'r1', 'cancel'], {}));
+    expect(save.mock.calls).toEqual([['daily.ipynb'], ['daily.ipynb']]);
   });
 
   it('shows a stored parameter of a run as [secret]', async () => {
