@@ -666,6 +666,12 @@ def test_a_dropped_currency_is_logged():
     assert '"p" was read without its unit, £' in str(read("id,p\n3,£5.00\n").notes)
 
 
+def test_json_lines_without_rows_are_read_with_a_warning():
+    reading = read("", suffix="jsonl")
+    assert (len(reading.frame), len(reading.warnings)) == (0, 1)
+    assert read("", '{"a": 1}', suffix="jsonl").frame.to_dict("list") == {"a": [1]}
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

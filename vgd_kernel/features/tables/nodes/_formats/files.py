@@ -156,6 +156,8 @@ def format_of(source: Source, options: Options) -> Format:
     start = first_bytes(source.path, 4096)
     text = start.lstrip(b"\xef\xbb\xbf\xff\xfe\0").replace(b"\0", b"")
     if not text.strip() and len(start) < 4096:
+        if (options.format or SUFFIXES.get(suffix_of(source.name))) == "jsonl":
+            return "jsonl"  # this is how it stores a table without rows
         raise TableError("the file is empty. Check the program that wrote it.")
     if options.format:
         return options.format
