@@ -111,7 +111,6 @@ def _float_or_digits(text: str) -> float | str:
 
 def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
     if not text.strip():
-        reading.warnings.append("The file is empty, so it has no rows or columns.")
         return _cells([], options, reading)
     try:
         if reading.guesses["format"] != "jsonl" or text.lstrip().startswith("["):
