@@ -107,6 +107,18 @@ async def test_clearing_a_key_repairs_a_map_that_was_saved_as_an_object(make_pal
 
 
 @pytest.mark.asyncio
+@pytest.mark.parametrize("flow_object", ["flow", "this.flow"])
+async def test_a_cleared_key_stays_cleared_until_the_stop(make_palette, tmp_path, flow_object):
+    code = f"msg.payload = !!flow.get('on'); {flow_object}.set('on', true); return msg"
+    for _ in range(2):
+        saved = FilePersister(tmp_path / "state")
+        async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
+            assert (await flow.ask("f"))[0]["payload"] is False
+            context_questions(lambda: flow.run, ValueCache())["context.clear"](["on"])
+            await flow.ask("f")
+
+
+@pytest.mark.asyncio
 async def test_a_context_value_that_is_slow_to_copy_is_named_once(make_palette):
     code = "this.flow.set('rows', Array.from({length: 30000}, (_, i) => ({i}))); return msg"
     async with make_palette().run([FUNCTION | {"func": code}]) as flow:
