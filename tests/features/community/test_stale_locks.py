@@ -387,3 +387,25 @@ def test_a_loop_is_found_through_calls_and_listeners(nodes, expected):
     plan = compile_flow(FlowDocument([{"id": "t", "type": "tab"}, *own]), installed(), {})
     assert len(plan.nodes) == len(own)
     assert [each.is_redundant for each in loop_starts(plan.nodes, {"wait"})] == expected
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("others", "count"), [([], 1), ([wired("in", "link in", "wait")], 2)])
+async def test_a_deploy_keeps_a_loops_message_only_if_it_may_be_other_work(
+    make_palette, tmp_path, others, count
+):
+    entries = [
+        wired("start", "inject", "wait", "out", once=True),
+        wired("wait", "delay", "wait", pauseType="delay", timeoutUnits="hours"),
+        *others,
+    ]
+    saved = FilePersister(tmp_path / "s")
+    async with make_palette().run(entries, settles=False, persister=saved) as flow:
+        flow.run.custody.enable()
+        await flow.until(lambda: flow.messages)
+        await flow.run.deploy(flow.run.document, "full")
+        await flow.until(lambda: len(flow.messages) == 2)
+        held, _ = flow.run.contexts.holders["wait"]
+        assert len(list(held())) == count
+        assert any("gets a new one" in line for line in flow.log) == (count == 2)

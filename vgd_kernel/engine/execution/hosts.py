@@ -470,19 +470,31 @@ class Hosts:
 
     def resume_loops(self) -> None:
         """Keep start-up messages out of the loops that have a restored one, or else warn."""
-        from vgd_kernel.engine.state.resumed_loops import loop_starts
+        from vgd_kernel.engine.state import resumed_loops as loops
 
         components = self._components
-        plan, text = components.plan, "The loop that it starts continues with its saved message"
-        for id, is_redundant in loop_starts(plan.nodes, components.contexts.nodes_with_messages()):
-            node = components.nodes[id]
+        plan, holding = components.plan, components.contexts.nodes_with_messages()
+        for id, is_redundant, _ in loops.loop_starts(plan.nodes, holding):
             if is_redundant and id not in self.islands_of(plan).hosted:
-                self._resumed.append(node)
-                advice = "If its message also sets something up, do that in On Start."
-                components.reports.log(node, "info", f"{text}, so it sends none now. {advice}")
+                self._resumed.append(components.nodes[id])
+                components.reports.log(components.nodes[id], "info", loops.SKIPPED)
             else:
-                advice = "If that adds one at each restart, first send msg.reset to its delay node."
-                components.reports.log(node, "warn", f"{text}, and gets a new one. {advice}")
+                components.reports.log(components.nodes[id], "warn", loops.DOUBLED)
+
+    def restart_loops(self, starting: Collection[str]) -> None:
+        """Drop the messages that a deploy would carry into loops that start again, or else warn."""
+        from vgd_kernel.engine.state import resumed_loops as loops
+
+        components = self._components
+        logs, custody = components.contexts.logs, components.custody
+        for id, _, loop in loops.loop_starts(components.plan.nodes, {*logs, *custody.carried()}):
+            if id in starting and loop:
+                custody.discard(loop)
+                for holder in loop:
+                    logs.pop(holder, None)
+                components.reports.log(components.nodes[id], "info", loops.REPLACED)
+            elif id in starting:
+                components.reports.log(components.nodes[id], "warn", loops.DOUBLED)
 
     def env(self, container: str, group: str, name: str) -> Any:
         return self._components.plan.environment.scope({"z": container, "g": group}).get(name)

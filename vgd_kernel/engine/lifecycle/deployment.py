@@ -183,6 +183,8 @@ async def deploy(
     for id in heard_anew | (was_free ^ components.order.free):
         if id in nodes:
             starter.renew(nodes[id])
+    if custody.is_on and not change.keeps_data:
+        starter.hosts.restart_loops({node.id for node in starting})
     with without_collector():
         starter.start(starting)
     if stopping:

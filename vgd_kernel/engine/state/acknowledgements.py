@@ -411,6 +411,15 @@ class Custody:
         """Park the messages among entries that are removed from the queue."""
         self._parked += self._messages(pairs)
 
+    def carried(self) -> set[str]:
+        """Return the restarting nodes that get an unfinished or parked message again."""
+        return {node for node, _ in (*self._unfinished, *self._parked)}
+
+    def discard(self, nodes: Collection[str]) -> None:
+        """Do not deliver the `carried` messages of some nodes."""
+        for pairs in (self._unfinished, self._parked):
+            pairs[:] = [pair for pair in pairs if pair[0] not in nodes]
+
     def end_restart(self) -> None:
         """Redeliver the unfinished messages of nodes that have now restarted."""
         self._stopping, self._removed = set(), ()

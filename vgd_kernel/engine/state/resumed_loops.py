@@ -15,15 +15,31 @@ from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.js.fast_path import differences
 
+SKIPPED = (
+    "The loop that it starts continues with its saved message, so it sends none now. If its "
+    "message also sets something up, do that in On Start."
+)
+DOUBLED = (
+    "The loop that it starts continues with its saved message, and gets a new one. If that adds "
+    "one at each restart, first send msg.reset to its delay node."
+)
+REPLACED = "It starts its loop again, so the loop's earlier message was dropped."
+
 _PASSING = frozenset({"change", "debug", "function", "inject", "junction", "link in", "link out"})
 _HAS_EFFECT = re.compile(r"\b(?:context|flow|global|setInterval|this)")
 
 
 class LoopStart(NamedTuple):
-    """A node that starts a resumed loop; it is redundant if it does nothing else."""
+    """A node that starts a resumed loop.
+
+    Attributes:
+        is_redundant: It does nothing else, and the saved message is as good as a new one.
+        closed_loop: The nodes of the loop, unless other sources feed it too.
+    """
 
     id: str
     is_redundant: bool
+    closed_loop: Collection[str]
 
 
 def loop_starts(nodes: Mapping[str, NodePlan], holding: Collection[str]) -> Iterator[LoopStart]:
@@ -52,7 +68,7 @@ def loop_starts(nodes: Mapping[str, NodePlan], holding: Collection[str]) -> Iter
             before = (nodes[each] for each in reachable([id], outside.__getitem__))
             is_plain = inexact.isdisjoint(upstream) and all(map(_only_passes, before))
             is_only_start = is_closed and len(own) == 1 and _is_single_inject(nodes[id])
-            yield LoopStart(id, is_only_start and is_plain)
+            yield LoopStart(id, is_only_start and is_plain, loop if is_closed else ())
         starts -= own
 
 
