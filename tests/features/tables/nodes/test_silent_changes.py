@@ -672,6 +672,30 @@ def test_json_lines_without_rows_are_read_with_a_warning():
     assert read("", '{"a": 1}', suffix="jsonl").frame.to_dict("list") == {"a": [1]}
 
 
+@pytest.mark.parametrize(("other", "count"), [('"$"#,##0', 1), ("[$CHF-807] 0", 1), ('0 "€"', 0)])
+def test_several_currency_formats_in_a_column_get_a_warning(other, count):
+    with pd.ExcelWriter("t.xlsx", engine="openpyxl") as book:
+        pd.DataFrame({"net": [100, 200]}).to_excel(book, index=False)
+        for cell, format in (("A2", "[$€-407] 0"), ("A3", other)):
+            book.sheets["Sheet1"][cell].number_format = format
+    assert str(read_table("t.xlsx", Options()).warnings).count("several currencies") == count
+
+
+def test_types_that_differ_between_files_are_logged():
+    stored({"v": [Decimal("1.5")], "n": [1]}, "a.parquet")
+    stored({"v": [2.5, 1], "n": [1, None]}, "b.parquet")
+    (note,) = read_table("*.parquet", Options()).notes
+    assert '"v" got a common type' in note
+
+
+@pytest.mark.parametrize("name", ["t.csv", "t.xlsx", "t.json", "t.db"])
+def test_an_open_end_that_its_zone_moves_out_of_range_is_named(name):
+    cells = pa.array([253402300799 * 10**6, None], pa.timestamp("us", "Europe/Berlin"))
+    with pytest.raises(TableError, match='"end" has local times outside'):
+        stored({"end": cells}, name)
+    stored({"end": cells.cast(pa.timestamp("us", "UTC"))}, name)
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

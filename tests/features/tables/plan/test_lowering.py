@@ -259,3 +259,11 @@ def test_a_moving_average_depends_only_on_its_window(size):
     expected = [table["v"][max(0, at - size + 1) : at + 1].mean() for at in range(300)]
     for result in (step.apply(table)[0], lazily(table, step).frame):
         np.testing.assert_allclose(result["x"], expected, rtol=1e-13)
+
+
+def test_summer_time_after_2099_is_left_to_pandas():
+    times = pd.to_datetime(["2099-07-01", "2100-07-01"]).tz_localize("Europe/Berlin")
+    table = pd.DataFrame({"t": times})
+    lazily(table[:1], add("hour(t)"))
+    with pytest.raises(lowering.NotLowered, match="after 2099"):
+        lazily(table, add("hour(t)"))

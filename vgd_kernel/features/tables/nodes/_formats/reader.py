@@ -335,13 +335,23 @@ def joined(parts: list[Part], options: Options) -> Reading:
     ]
     combined.warnings[:0] = first.warnings
     for name in combined.frame.columns if frames[1:] else ():
+        columns = [frame[name] for frame in frames if name in frame]
         if (dtype := combined.frame[name].dtype).kind in "OU":
-            columns = [frame[name] for frame in frames if name in frame]
             combined.warnings += type_warnings(name, columns, dtype)
+        if combined.guesses.get("format") in ("feather", "parquet"):
+            combined.notes += _type_drift(name, columns)
     for remarks in (combined.notes, combined.warnings):
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]
     return combined
+
+
+def _type_drift(name: str, columns: list[pd.Series[Any]]) -> list[str]:
+    """Return a note if files declare different types for a column; being nullable is none."""
+    names = (x.dtype.name.lower().removesuffix("[pyarrow]") for x in columns if x.count())
+    types = sorted({each.replace("boolean", "bool") for each in names})
+    text = f"Column {quoted(name)} got a common type, because the files have {listed(types)}."
+    return [text] * (len(types) > 1)
 
 
 def _distinct(column: pd.Series[Any]) -> Any:

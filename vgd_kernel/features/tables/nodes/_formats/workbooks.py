@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import html
 import re
 import zipfile
 from collections.abc import Iterator
@@ -25,6 +26,9 @@ from vgd_kernel.model.python.libraries import import_failure
 
 MAX_CELLS = 50_000_000
 """Limit on a sheet's cells, because each becomes a Python object."""
+
+_CURRENCY = re.compile(r"(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$")
+"""A symbol in a number format; ``[$-409]`` only names a locale."""
 
 _DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
@@ -117,6 +121,10 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
             if re.fullmatch(r"xl/(styles|worksheets/[^/]*)\.xml", part):
                 xml = archive.read(part)
                 marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
+                if part == "xl/styles.xml":
+                    symbols = set(_CURRENCY.findall(html.unescape(xml.decode(errors="replace"))))
+                    symbols.update("$" * bool(re.search(rb'<xf numFmtId="(?:[5-8]|4[24])"', xml)))
+                    marks.update(["currencies"] * (len(symbols) > 1))
     if "formula" in marks:
         reading.warnings.append(
             "The workbook contains formulas that were never calculated, so their cells are empty. "
@@ -126,6 +134,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         return
     from openpyxl import load_workbook
 
+    currencies: dict[str, set[str]] = {}
     with (
         path.open("rb") as file,
         contextlib.closing(load_workbook(file, read_only=True, data_only=True)) as book,
@@ -133,6 +142,9 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         book[name].reset_dimensions()  # some programs state them wrongly
         for row, cells in zip(rows, book[name].iter_rows(), strict=False):
             for at, cell in enumerate(cells[: len(row)]):
+                if isinstance(cell.value, int | float):
+                    own = currencies.setdefault(cell.column_letter, set())
+                    own.update(_CURRENCY.findall(cell.number_format))
                 if cell.data_type == "e":
                     row[at] = cell.value
                 elif type(cell.value) is int and re.fullmatch("00+", cell.number_format):
@@ -142,6 +154,12 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                 reading.irregularity = (
                     "it has error values, or leading zeros that come from cell formatting"
                 )
+    reading.warnings += [
+        f"The sheet's column {letter} is formatted with several currencies, {listed(sorted(own))}, "
+        "but only its numbers were read. Put the currency in a column of its own."
+        for letter, own in currencies.items()
+        if len(own) > 1
+    ]
 
 
 def _first_table(book: Any, names: list[str]) -> Any:

@@ -160,6 +160,8 @@ def write(
             f"The table has two columns named {quoted(duplicate)}. Rename one of them."
         )
     _refuse_mixed(frame, style, shown)
+    if style.format not in ("feather", "parquet"):
+        _refuse_far_times(frame)
     lost += unsupported(frame, style.format)
     lost += merged_blanks(set(blanks(frame, style.format)))
     if style.format == "parquet" and not style.appends:
@@ -223,6 +225,18 @@ def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
             write_arrow(frame[[name]], pa.BufferOutputStream(), "parquet")
         except pa.ArrowNotImplementedError:
             yield f"Parquet has no type for column {quoted(name)}. Convert it to text"
+
+
+def _refuse_far_times(frame: pd.DataFrame) -> None:
+    """Raise `TableError` if a time zone moves an open end, such as 9999-12-31, out of range."""
+    for name, column in frame.select_dtypes("datetimetz").items():
+        try:
+            column.min(), column.max()
+        except (OverflowError, ValueError, NotImplementedError):
+            raise TableError(
+                f"Column {quoted(name)} has local times outside the years 1 to 9999. Keep it in "
+                "UTC, or write Parquet."
+            ) from None
 
 
 def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:

@@ -281,6 +281,10 @@ class Translator:
             return None
         self.is_row_wise &= path in ROW_WISE
         self._check_range(path, terms, kind)
+        is_local = path.startswith("dt.") and path != "dt.tz_convert"
+        if is_local and getattr(terms[0].type, "time_zone", None) not in (None, "UTC"):
+            is_late = terms[0].raw.dt.year() > 2099  # where the time zone tables of polars end
+            self.checks.append(refuse_if(is_late.sum(), "It needs local times after 2099."))
         if path in ("min", "max") and kind.is_temporal():  # pandas' NaT has no unit and no zone
             is_empty = terms[0].exact.count() == 0
             self.checks.append(refuse_if(is_empty, "A column of dates or durations is empty."))
