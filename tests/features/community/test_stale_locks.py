@@ -344,7 +344,7 @@ async def test_a_restart_adds_no_message_to_a_loop(make_palette, tmp_path, setup
         async with start() as flow:
             await flow.until(lambda n=count: len(flow.messages) >= n)
             assert ["end" in msg for msg in flow.messages].count(False) == count - 1
-    assert any("gets a new one" in line for line in flow.log) != is_skipped
+    assert any("get a new one" in line for line in flow.log) != is_skipped
     async with start() as flow:
         await flow.run.deploy(flow.run.document, "full")
         await flow.until(lambda: any("end" not in msg for msg in flow.messages))
@@ -408,4 +408,26 @@ async def test_a_deploy_keeps_a_loops_message_only_if_it_may_be_other_work(
         await flow.until(lambda: len(flow.messages) == 2)
         held, _ = flow.run.contexts.holders["wait"]
         assert len(list(held())) == count
-        assert any("gets a new one" in line for line in flow.log) == (count == 2)
+        assert any("get a new one" in line for line in flow.log) == (count == 2)
+
+
+def test_a_status_node_may_start_a_loop_again():
+    own = [wired("up", "status", "wait", scope=[]), wired("wait", "delay", "wait")]
+    plan = compile_flow(FlowDocument([{"id": "t", "type": "tab"}, *own]), installed(), {})
+    assert list(loop_starts(plan.nodes, {"wait"})) == [("up", False, ())]
+
+
+@pytest.mark.integration
+@pytest.mark.asyncio
+async def test_restored_copies_are_named_on_a_tab_without_functions(make_palette, tmp_path):
+    rule = {"t": "set", "p": "job", "pt": "flow", "to": "payload", "tot": "msg"}
+    entries = [
+        wired("store", "change", "wait", "out", rules=[rule]),
+        wired("wait", "delay", pauseType="delay", timeoutUnits="hours"),
+    ]
+    for count in (0, 1):
+        saved = FilePersister(tmp_path / "s")
+        async with make_palette().run(entries, settles=False, persister=saved) as flow:
+            flow.run.send("store", {"payload": {}})
+            await flow.until(lambda: flow.messages)
+        assert sum("are now copies" in line for line in flow.log) == count

@@ -29,9 +29,10 @@ from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global
+from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import Analysis
+from vgd_kernel.model.js.fast_path import Analysis, may_keep_objects
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
@@ -45,6 +46,11 @@ _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-lis
 _IDLE_POLL_S = 0.02
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
+
+_COPIES = (
+    "Its messages waited over a restart, so their objects are now copies, not those in the "
+    "context. Look them up there by ID."
+)
 
 
 def _functions(plan: Plan, ids: Iterable[str]) -> set[str]:
@@ -154,9 +160,7 @@ class Hosts:
             is_on = id in self.islands.refreshed
             self._components.nodes[id].refresh = partial(self._refresh, id) if is_on else None
         for id in () if before.hosted else self._with_restored_copies():
-            text = "Its messages waited over a restart, so their objects are now copies, not"
-            text += " those in the context. Look them up there by ID."
-            self._components.reports.log(self._components.nodes[id], "warn", text)
+            self._components.reports.log(self._components.nodes[id], "warn", _COPIES)
         self._move_contexts(before)
 
     def _with_restored_copies(self) -> Iterator[str]:
@@ -480,6 +484,19 @@ class Hosts:
                 components.reports.log(components.nodes[id], "info", loops.SKIPPED)
             else:
                 components.reports.log(components.nodes[id], "warn", loops.DOUBLED)
+
+    def note_restored_copies(self) -> None:
+        """Name the restored messages whose objects a core node may have shared with a context."""
+        from vgd_kernel.engine.state.stale_locks import neighbors
+
+        components = self._components
+        nodes = components.plan.nodes
+        holding = components.contexts.nodes_with_messages() & nodes.keys()
+        senders = neighbors(nodes)[1] if holding else {}
+        for id in holding - self.islands_of(components.plan).sharing if holding else ():
+            before = (nodes[each] for each in reachable([id], senders.__getitem__))
+            if any(x.builtin_type != "function" and may_keep_objects(x.entry) for x in before):
+                components.reports.log(components.nodes[id], "info", _COPIES)
 
     def restart_loops(self, starting: Collection[str]) -> None:
         """Drop the messages that a deploy would carry into loops that start again, or else warn."""

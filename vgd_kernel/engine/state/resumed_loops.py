@@ -20,8 +20,8 @@ SKIPPED = (
     "message also sets something up, do that in On Start."
 )
 DOUBLED = (
-    "The loop that it starts continues with its saved message, and gets a new one. If that adds "
-    "one at each restart, first send msg.reset to its delay node."
+    "The loop that it starts continues with its saved message, and may get a new one. If that "
+    "adds one at each restart, first send msg.reset to its delay node."
 )
 REPLACED = "It starts its loop again, so the loop's earlier message was dropped."
 
@@ -107,6 +107,8 @@ def _is_single_inject(node: NodePlan) -> bool:
 def _sends_once(node: NodePlan) -> bool:
     if _is_single_inject(node):
         return bool(node.entry.get("once"))
+    if node.builtin_type in ("mqtt in", "status"):  # a retained message, or a first status
+        return True
     return "send(" in str(node.entry.get("initialize"))
 
 
