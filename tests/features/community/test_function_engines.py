@@ -1234,3 +1234,18 @@ def test_an_array_with_named_keys_prints_as_in_nodejs():
     match = ArrayValue()
     match.fill(1, {"0": "b", "index": 1, "input": "ab", "groups": UNDEFINED})
     assert inspect(match) == "[ 'b', index: 1, input: 'ab', groups: undefined ]"
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("overlap", "stored"), [(0, 2), (1, 1)])
+async def test_a_batch_sends_clones_only_if_it_overlaps(make_palette, tmp_path, overlap, stored):
+    store = "flow.set('last', msg.payload); return msg"
+    change = "msg.payload.n++; return {payload: flow.get('last').n}"
+    entries = [
+        FUNCTION | {"func": store, "wires": [["b"]]},
+        {"id": "b", "type": "batch", "count": 2, "overlap": overlap, "wires": [["g"]]},
+        FUNCTION | {"id": "g", "func": change},
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
+        await flow.ask("f", {"n": 5})
+        assert (await flow.ask("f", {"n": 1}))[-1]["payload"] == stored

@@ -278,7 +278,7 @@ def _needs_originals(node: NodePlan) -> bool:
     if kind == "join" and entry.get("mode", "auto") != "auto":
         only_passes = entry.get("mode") == "custom" and entry.get("build") != "merged"
     elif kind == "batch" and entry.get("mode", "count") == "count":
-        only_passes = entry.get("overlap") in (None, "", 0, "0")  # else it sends a message again
+        only_passes = not _overlaps(entry)  # else it sends a message again
     else:
         only_passes = kind in HOLDING - {"csv"}
     is_exact = only_passes and not (sets_nested_property(entry) or may_keep_objects(entry))
@@ -330,9 +330,14 @@ def _is_queue(delay: Entry) -> bool:
     return delay.get("pauseType") == "rate" and not delay.get("drop")
 
 
+def _overlaps(entry: Entry) -> bool:
+    is_counting = entry["type"] == "batch" and entry.get("mode", "count") == "count"
+    return is_counting and entry.get("overlap") not in (None, "", 0, "0")
+
+
 def sends_clones(entry: Entry) -> bool:
     """Return whether a node that may stay in Python sends clones of its inputs in Node-RED."""
-    return entry["type"] in ("join", "split", "trigger") or _is_queue(entry)
+    return entry["type"] in ("join", "split", "trigger") or _is_queue(entry) or _overlaps(entry)
 
 
 def changes_in_place(entry: Entry) -> bool:
