@@ -866,6 +866,11 @@ class Deployments:
         async with self._watchers.watch(name, [state_frame(self.describe(name)), replay]) as queue:
             yield queue
 
+    async def confirm_watch(self, name: str) -> None:
+        """Wait until the workers send frames to the current watchers; `watch` does not wait."""
+        if name in self._catalog and self._watchers.watched(name):
+            await self._router.watch(name, on=True)
+
 
 async def _empty_outboxes(links: Mapping[str, Link], limit_s: float) -> dict[str, Waiting]:
     """Wait while replicas empty their outboxes; return the stalled outboxes by location."""

@@ -58,6 +58,7 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         except VgdError as error:
             raise web.HTTPError(404, str(error)) from None
         self._name = name
+        self._subscribed, self._is_confirmed = asyncio.Event(), False
         await super().get(name)
 
     async def _connect(self, elsewhere: ElsewhereError) -> aiohttp.ClientWebSocketResponse:
@@ -73,11 +74,13 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
         super().open(*arguments)
         frames = self._send_frames() if self._elsewhere is None else relay(self._elsewhere, self)
         self._pump = asyncio.get_running_loop().create_task(frames)
+        self._pump.add_done_callback(lambda _: self._subscribed.set())
 
     async def _send_frames(self) -> None:
         platform: Platform = await self.settings["vgd_platform"].get()
         try:
             async with platform[Deployments].watch(self._name) as frames:
+                self._subscribed.set()
                 while True:
                     await self._write_frame(await frames.get())
         except websocket.WebSocketClosedError:
@@ -150,6 +153,11 @@ class StreamHandler(WebSocketMixin, websocket.WebSocketHandler, JupyterHandler):
             await self._send_error({"message": text, "reason": "Forbidden"})
             return
         deployments = (await self.settings["vgd_platform"].get())[Deployments]
+        if command in ("press", "send") and not self._is_confirmed:
+            # a message that overtook the subscription would have its events in no frame
+            self._is_confirmed = True
+            await self._subscribed.wait()
+            await deployments.confirm_watch(self._name)
         match command:
             case "run" | "deploy":
                 await deployments.set_desired(self._name, running=True)
