@@ -696,6 +696,17 @@ def test_an_open_end_that_its_zone_moves_out_of_range_is_named(name):
     stored({"end": cells.cast(pa.timestamp("us", "UTC"))}, name)
 
 
+@pytest.mark.parametrize("append", [False, True])
+def test_a_query_without_rows_is_written_with_its_columns(append):
+    Path("t.csv").write_text("a,b\n1,2\n")
+    flow = Flow()
+    flow.inject(once=True).sql("SELECT 1 a, 2 b WHERE 0").write_table("t.csv", append=append)
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert not [line for line in run.logs() if line.level == "error"]
+    assert Path("t.csv").read_text().split() == ["a,b", "1,2"][: 1 + append]
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

@@ -233,7 +233,7 @@ class WriteTable(TableFileNode):
             try:
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
-                value = msg.get("payload")
+                value = _with_query_columns(msg)
                 with renumbering(input_jumps(ctx, msg)):
                     rows, warnings = await asyncio.to_thread(store, value, locate(name), once)
             except FlowError as error:
@@ -255,3 +255,13 @@ class WriteTable(TableFileNode):
             return msg
 
         return appends.deferring_rejection(ctx.parallel(streaming(ctx, self, work), at_once=1))
+
+
+def _with_query_columns(msg: Message) -> Any:
+    """Return the payload; the empty list of a query without rows gets that query's columns."""
+    value, sql = msg.get("payload"), msg.get("sql")
+    if isinstance(value, list) and not value and isinstance(sql, dict) and sql.get("count") == 0:
+        import pandas as pd
+
+        return pd.DataFrame(columns=sql.get("columns") or [])
+    return value
