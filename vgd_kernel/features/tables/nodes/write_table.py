@@ -209,15 +209,17 @@ class WriteTable(TableFileNode):
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
         appends, notes, reported = Appends(ctx), set[str](), set[str]()
 
-        def store(value: Any, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
+        def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
             from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
             from vgd_kernel.features.tables.nodes._formats.writing import change_notes, write
 
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
-            frame = to_table(value)
+            frame = to_table(_with_query_columns(msg))
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
-            notes.update(change_notes(frame, self.file_style().of(name).format))
+            notes.update(
+                change_notes(frame, self.file_style().of(name).format, is_query="sql" in msg)
+            )
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if self.partition_by:
                 save = partial(write_partitions, [frame], *save.args[1:])
@@ -233,9 +235,8 @@ class WriteTable(TableFileNode):
             try:
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
-                value = _with_query_columns(msg)
                 with renumbering(input_jumps(ctx, msg)):
-                    rows, warnings = await asyncio.to_thread(store, value, locate(name), once)
+                    rows, warnings = await asyncio.to_thread(store, msg, locate(name), once)
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise

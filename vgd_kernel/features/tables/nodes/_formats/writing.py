@@ -267,8 +267,11 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             )
 
 
-def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
-    """Yield a log line for each column that is written in another form, but loses no value."""
+def change_notes(frame: pd.DataFrame, format: Format, *, is_query: bool = False) -> Iterator[str]:
+    """Yield a log line for each column that is written in another form, but loses no value.
+
+    With ``is_query``, the sql node has already reported the types of its decimals.
+    """
     sources = json.loads(frame.attrs.get(arrow_columns.STRING_TYPES, "{}"))
     for name, dtype in (
         frame.dtypes.items() if format not in ("excel", "feather", "parquet") else ()
@@ -291,7 +294,7 @@ def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
         elif (
             kind == "decimal"
             and column.dtype == object
-            and not arrow_columns.is_unscaled(frame, name)
+            and not (is_query or arrow_columns.is_unscaled(frame, name))
         ):
             yield (
                 f"Column {quoted(name)} has decimals without a declared type, as after split or "
