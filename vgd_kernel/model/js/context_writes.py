@@ -407,8 +407,8 @@ class ContextWrites:
         if (has_callback or name in _TIMERS) and not is_on_node:
             self._after += (self._wait(is_endless=name in _REPEATING),)
         item = self._member(owner, "*")
-        given = arguments[2:] if name in _TIMERS else [item]
-        results = [self._invoke(each.function, given) for each in arguments if each.function]
+        inputs = arguments[2:] if name in _TIMERS else [item]
+        results = [self._invoke(each.function, inputs) for each in arguments if each.function]
         self._after = earlier
         if name in ("at", "find", "findLast"):
             return item
