@@ -12,12 +12,14 @@ import secrets
 import shutil
 import signal
 import sqlite3
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
 from patience import PATIENCE_S
+from waiting import wait_until
 
 from vgd_kernel import Flow, equipment
 from vgd_kernel.features.jobs.cli import flow_process
@@ -937,6 +939,33 @@ def test_a_notebook_job_that_is_tried_again_says_so(folder, in_process):
     for resume in (None, "1"):
         run_real_job(folder / "a.ipynb", folder / "runs/1", "1", resume, {})
         assert ("a.ipynb ran again" in warning_of(folder / "runs/1")) == bool(resume)
+
+
+OVERLAPPING_STEP = """
+import os, pathlib, time, vgd_kernel as vgd
+pathlib.Path(FILE).write_text("rows")
+os.mkdir(f"started-{{os.getpid()}}")
+while len(list(pathlib.Path().glob("started-*"))) < 2:
+    time.sleep(0.05)
+"""
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("file", ["'cut.csv'", "vgd.output('cut.csv')"])
+def test_overlapping_jobs_warn_only_of_a_shared_file(folder, monkeypatch, file):
+    monkeypatch.setitem(globals(), "STEP", OVERLAPPING_STEP.replace("FILE", file))
+    write_step(folder, "a")
+    flow = Flow("shops")
+    flow.notebook("a.ipynb")
+    flow.save(target := folder / "shops.flow.json")
+    with ThreadPoolExecutor() as pool:
+        first = pool.submit(run_real_job, target, folder / "runs/1", "1", None, {})
+        wait_until(lambda: any(folder.glob("started-*")), "the first run's step")
+        run_real_job(target, folder / "runs/2", "2", None, {})
+        first.result()
+    for warning in map(warning_of, (folder / "runs/1", folder / "runs/2")):
+        assert "ran again" not in warning
+        assert ("may have overwritten cut.csv" in warning) == (file == "'cut.csv'")
 
 
 READING_STEP = """

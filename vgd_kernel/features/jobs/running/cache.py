@@ -6,7 +6,7 @@ entry is invalid without its executed copy.
 
 A notebook's files are as its latest run left them. So ``NAME.ipynb.latest`` lists the keys that
 the notebook's latest flow run used; its other entries are *superseded*. A listed key without an
-entry belongs to an attempt that did not finish.
+entry belongs to an attempt that did not finish, or to a job whose process is still running.
 """
 
 import hashlib
@@ -27,8 +27,9 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
 from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.system.files import atomic_writer, file_stamp
+from vgd_kernel.system.files import atomic_writer, file_stamp, locked_folder
 from vgd_kernel.system.live_files import file_digest, is_side_file
+from vgd_kernel.system.process import pid_exists
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 
@@ -83,6 +84,15 @@ class CachedRun:
         changed = (Path(path) for path, stamp in self.files.items() if _stamp(Path(path)) != stamp)
         return next((path.name for path in changed), "")
 
+    def written_files(self) -> list[str]:
+        """Return the names of the files, outside ``runs/``, that it seems to have written."""
+        names = []
+        for path in map(Path, self.files):
+            with suppress(OSError):
+                if path.is_file() and path.stat().st_mtime >= self.begun:
+                    names.append(path.name)
+        return names
+
 
 def reuse_warning(name: str, begun_s: float, *, is_memoized: bool = False) -> str:
     """Return the warning that a step was reused. Its second line is the same for all steps."""
@@ -117,11 +127,13 @@ class Use:
         is_repeated: This flow run has already used it.
         is_superseded: The notebook has since run with other inputs.
         follows_attempt: It last ran in an attempt that failed, was interrupted or is continued.
+        overlaps: It was last used by another job's run, which is still in progress.
     """
 
     is_repeated: bool
     is_superseded: bool
     follows_attempt: bool
+    overlaps: bool = False
 
 
 class NotebookCache:
@@ -137,29 +149,36 @@ class NotebookCache:
             return None
         return run if run.begun >= since and run.output.is_file() else None
 
-    def use(self, notebook: Path, key: str, flow_run: str, continued_s: float) -> Use:
+    def use(
+        self, notebook: Path, key: str, flow_run: str, continued_s: float, is_job: bool = False
+    ) -> Use:
         """Record that a flow run needs a notebook's run with a key, and return its earlier uses.
 
         ``continued_s`` is when the work began that the flow run continues.
         """
         file = self._folder / f"{notebook.name}.latest"
-        with _RECORDING:
+        overlaps = False
+        with _RECORDING, locked_folder(self._folder):
             try:
                 latest = json.loads(file.read_text(encoding="utf-8"))
                 keys, before = list(latest["keys"]), list(latest["before"])
                 follows = bool(latest.get("follows_attempt"))
                 if latest["run"] != flow_run:
                     keys, before = [], keys
-                    follows = file.stat().st_mtime >= continued_s or not all(map(self._has, before))
+                    pid = latest.get("job_pid")
+                    overlaps = pid not in (None, os.getpid()) and pid_exists(pid)
+                    is_unfinished = not overlaps and not all(map(self._has, before))
+                    follows = file.stat().st_mtime >= continued_s or is_unfinished
             except FileNotFoundError:  # earlier versions did not record this
                 keys, before, follows = [], [key], False
             except (OSError, ValueError, KeyError, TypeError):
                 keys, before, follows = [], [], False
             has_failed = key in keys and not self._has(key)
-            use = Use(key in keys, key not in keys and key not in before, follows or has_failed)
+            is_superseded = key not in keys and key not in before
+            use = Use(key in keys, is_superseded, follows or has_failed, overlaps)
             keys = list(dict.fromkeys([*keys, key]))[-MAX_ENTRIES:]
             latest = {"run": flow_run, "keys": keys, "before": before, "follows_attempt": follows}
-            file.parent.mkdir(parents=True, exist_ok=True)
+            latest["job_pid"] = os.getpid() if is_job else None
             with atomic_writer(file, preserve=False, sync=False) as stream:
                 stream.write(json.dumps(latest).encode())
         return use

@@ -80,6 +80,7 @@ class Notebooks:
         self._slots: WeakKeyDictionary[asyncio.AbstractEventLoop, asyncio.Semaphore]
         self._slots = WeakKeyDictionary()
         self._repeated: dict[Path, str] = {}  # the flow run that was last warned of each
+        self._written: dict[Path, tuple[NotebookCache, Use, list[str]]] = {}  # by a job's steps
 
     async def run(
         self,
@@ -121,7 +122,9 @@ class Notebooks:
         key = await asyncio.to_thread(
             key_of, notebook, values, inputs, self._due_time, step.lineage
         )
-        use = await asyncio.to_thread(cache.use, notebook, key, step.flow_run, step.continued_s)
+        use = await asyncio.to_thread(
+            cache.use, notebook, key, step.flow_run, step.continued_s, self._job is not None
+        )
         before = await asyncio.to_thread(_reusable, cache, use, key, step, since, guard)
         if before is not None and (names := masked_names(before.results)):
             step.warn(f"{notebook.name} runs again: its result {names[0]!r} contains a secret.")
@@ -135,6 +138,9 @@ class Notebooks:
                 step.warn(repeat_warning(notebook.name))
             result = await self._execute(notebook, values, report, guard, runs, step)
             result = await asyncio.to_thread(with_files, result, notebook, inputs, guard)
+            if self._job is not None and (names := await asyncio.to_thread(result.written_files)):
+                self._written[notebook] = cache, use, names
+            await self._warn_of_shared_files(step)
         await asyncio.to_thread(cache.keep, key, result)
         if output is not None:
             await asyncio.to_thread(_copy, result.output, output)
@@ -149,6 +155,17 @@ class Notebooks:
             result.id,
             warning,
         )
+
+    async def _warn_of_shared_files(self, step: StepRun) -> None:
+        """Warn of the files of this job's steps that a concurrent run may have overwritten."""
+        for notebook, (cache, use, names) in list(self._written.items()):
+            latest_run, _ = await asyncio.to_thread(cache.latest, notebook)
+            is_shared = use.overlaps or latest_run not in ("", step.flow_run)
+            if is_shared and self._written.pop(notebook, None):
+                step.warn(
+                    f"Another run used {notebook.name} at the same time, and may have overwritten "
+                    f"{', '.join(names[:3])}. Use vgd.output(NAME) to give each run its own file."
+                )
 
     def _warn(self, show: Callable[[str], None], text: str) -> None:
         show(text)
