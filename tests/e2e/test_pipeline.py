@@ -6,6 +6,7 @@ import pytest
 from lab_driver import Lab, open_lab, picture, set_theme, tidy, write_json
 from playwright.sync_api import Page, expect
 from sample_workflow import write_notebook
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(600)]
 
@@ -71,3 +72,11 @@ def test_a_pipeline_runs_fails_and_continues_after_a_fix(lab: Lab, page: Page) -
     page.get_by_role("menuitem", name="Run and debug").click()
     page.get_by_role("menuitem", name="Open notebook").click()
     expect(page.locator(".jp-Notebook:visible")).to_contain_text("rides * 5")
+
+    # 5. Run saves an edited step first.
+    page.locator(".jp-Notebook:visible .cm-content", has_text="rides * 5").click()
+    page.keyboard.press("Control+Home")
+    page.keyboard.insert_text("rides += 1\n")
+    page.locator(".lm-TabBar-tab", has_text="rides.flow.json").click()
+    editor.get_by_test_id("tool-run").click()
+    wait_until(lambda: (folder / "summary.txt").read_text() == "60 155", "the edited step's result")

@@ -24,6 +24,7 @@ import type { FlowModel } from './flowModel.js';
 import { ServerHistory } from './history.js';
 import { Gallery, type GalleryProps } from './starters/Gallery.js';
 import { listStarters, unpack } from './starters/starters.js';
+import type { SaveFilesOf } from './saving.js';
 import { reasonOf } from '../model/reason.js';
 
 export interface PanelSettings {
@@ -41,6 +42,7 @@ export interface PanelOptions {
   palette(): Promise<Palette>;
   openAsText(): void;
   readonly runInConsole: RunInConsole;
+  readonly saveFilesOf: SaveFilesOf;
   /** Opens the form of a job for a file. */
   schedule(path: string): void;
 }
@@ -94,6 +96,7 @@ export class FlowPanel extends ReactWidget {
         options.schedule(path);
       },
       runInConsole: options.runInConsole,
+      saveFilesOf: options.saveFilesOf,
       history: this.history,
       presence: this.presence,
       onChange: () => {

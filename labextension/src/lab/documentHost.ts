@@ -15,6 +15,7 @@ import type { History } from '../model/revisions/history.js';
 import type { RunInConsole } from './console.js';
 import type { EditWatch } from './editWatch.js';
 import { KernelRun } from './kernelRun.js';
+import type { SaveFilesOf } from './saving.js';
 import { reasonOf } from '../model/reason.js';
 import {
   createDeployer,
@@ -31,6 +32,7 @@ export interface DocumentOptions extends Omit<DeployerOptions, 'isHidden' | 'isE
   readonly presence: Presence;
   openAsText(): void;
   readonly runInConsole: RunInConsole;
+  readonly saveFilesOf: SaveFilesOf;
   path(): string;
   /** Opens the form of a job for a file. */
   schedule(path: string): void;
@@ -212,7 +214,9 @@ export class DocumentHost implements Host {
     live.dismiss();
     if (!this.running || command['command'] === 'run') edits.start();
     if (!this.kernel.connected) live.say('info', 'Starting a kernel for this flow…');
-    this.kernel.command(command).then(
+    const send = (): Promise<void> => this.kernel.command(command);
+    const saving = command['command'] !== 'stop' && this.options.saveFilesOf(this.options.flow());
+    (saving ? saving.then(send) : send()).then(
       () => {
         if (live.notice()?.level === 'info') live.dismiss();
       },

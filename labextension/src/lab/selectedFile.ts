@@ -31,23 +31,3 @@ export function activePath({ shell }: JupyterFrontEnd): string {
   const path = widget instanceof DocumentWidget ? widget.context.localPath : '';
   return RUNNABLE.test(path) ? path : '';
 }
-
-/** With collaboration, the server saves a document one second after its last change. */
-const SERVER_SAVE_MS = 3000;
-const POLL_MS = 100;
-
-/** Saves a document that is open with changes, because the server runs what is in the file. */
-export async function saveIfChanged({ shell }: JupyterFrontEnd, path: string): Promise<void> {
-  for (const widget of shell.widgets('main')) {
-    if (widget instanceof DocumentWidget && widget.context.localPath === path) {
-      const { context } = widget as DocumentWidget;
-      // JupyterLab would mistake the server's save, if it overlaps ours, for a change on disk
-      const endsAt = Date.now() + (context.model.collaborative ? SERVER_SAVE_MS : 0);
-      while (context.model.dirty && Date.now() < endsAt) {
-        await new Promise(resolve => setTimeout(resolve, POLL_MS));
-      }
-      if (context.model.dirty) await context.save();
-      return;
-    }
-  }
-}

@@ -14,6 +14,7 @@ import { isObject, type Entry, type JsonObject } from '../../model/entry.js';
 import type { UndoStep } from '../../model/flow.js';
 import { reasonOf } from '../../model/reason.js';
 import type { CodeWriter, WriterRequest } from '../../widget/session.js';
+import type { SaveFilesOf } from '../saving.js';
 import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
 import { highlightText } from './highlights.js';
 import { objectOf, PAGE } from './messages.js';
@@ -86,7 +87,10 @@ export class FlowCode implements CodeWriter {
   /** Why the canvas is behind the code, or empty. */
   private behind = '';
 
-  constructor(private readonly session: WriterRequest) {
+  constructor(
+    private readonly session: WriterRequest,
+    private readonly saveFilesOf: SaveFilesOf
+  ) {
     session.doc.onEdit(own => {
       if (!own && !this.writing) this.accepted = session.doc.getSnapshot().entries;
     });
@@ -143,6 +147,7 @@ export class FlowCode implements CodeWriter {
     const checked = Promise.resolve(this.writing ?? true).then(async isAccepted => {
       const refusal = await this.check();
       if (refusal) throw refusal;
+      await this.saveFilesOf(this.session.doc.getSnapshot().entries);
       return isAccepted;
     });
     if (REQUESTS.includes(next)) return checked; // its sender shows the error

@@ -7,6 +7,7 @@ import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/applica
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
 import { WRITER_REQUEST, type WriterRequest } from '../../widget/session.js';
+import { saveFilesOf } from '../saving.js';
 import { storeChanges } from './changes.js';
 import { insertCell, type NotebookPanel } from './cellWriter.js';
 import { FlowCode } from './flowCode.js';
@@ -19,7 +20,7 @@ export const cellPlugin: JupyterFrontEndPlugin<void> = {
   activate: (app: JupyterFrontEnd) => {
     document.addEventListener(WRITER_REQUEST, event => {
       const request = (event as CustomEvent<WriterRequest>).detail;
-      request.writer = new FlowCode(request);
+      request.writer = new FlowCode(request, flow => saveFilesOf(app, flow));
     });
     app.docRegistry.addWidgetExtension('Notebook', {
       createNew: (widget, context) => {

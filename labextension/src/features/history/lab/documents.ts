@@ -3,7 +3,7 @@
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Notification } from '@jupyterlab/apputils';
 import { FlowDocument } from '../../../lab/flowDocument.js';
-import { saveIfChanged } from '../../../lab/selectedFile.js';
+import { saveIfChanged } from '../../../lab/saving.js';
 import type { JsonObject } from '../../../model/entry.js';
 import { setPin } from '../../../model/pins.js';
 
