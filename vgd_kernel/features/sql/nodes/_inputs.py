@@ -13,7 +13,13 @@ from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
 from vgd_kernel.features.sql.model import Connection, Database
-from vgd_kernel.features.sql.statements import calculated_names, inserted_names, sorted_names
+from vgd_kernel.features.sql.statements import (
+    calculated_names,
+    inserted_names,
+    parse_script,
+    sorted_names,
+)
+from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import MessageError
@@ -83,7 +89,7 @@ class InputTables:
                 text = f"A newer table {name} is waiting. Tables are matched in arrival order."
                 self._ctx.log(text, level="warn")
         first = chosen[next(iter(self._waiting))]
-        merged = {**first, "payload": {name: each["payload"] for name, each in chosen.items()}}
+        merged = {**first, "payload": {name: table_payload(each) for name, each in chosen.items()}}
         merged |= step_results(chosen.values())
         lists = [
             each["warnings"] for each in chosen.values() if isinstance(each.get("warnings"), list)
@@ -156,9 +162,16 @@ async def typed_payload(
                 ctx.log(text, level="warn")
         return await with_numbers(ctx, msg, frame, [x for x in names if x.lower() in needed])
 
-    payload = msg.get("payload")
-    if database.table and database.if_exists == "append":
-        await _warn_of_untyped(ctx, payload, database.table, connection)
+    payload = table_payload(msg)
+    if database.table:
+        untyped = _untyped_columns(payload)
+        if database.if_exists == "append" and _is_untyped_query(msg, payload, untyped):
+            return []  # the first rows will create the table, with their types
+        if database.if_exists == "append" or (untyped and not len(payload)):
+            await _warn_of_untyped(ctx, payload, untyped, database, connection)
+    elif payload is not msg.get("payload"):
+        is_queried = "payload" in parse_script(sql, database.dialect).sources
+        payload = payload if is_queried else msg["payload"]
     if _is_frame(payload) and database.dialect == "postgresql" and INSERTS.search(sql):
         payload = await _as_inserted(payload, sql, database.dialect, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
@@ -186,8 +199,8 @@ def _empty_columns(frame: Any, kinds: str) -> list[Any]:
     return [name for name, cells in columns if not (cells.head(1).count() or cells.count())]
 
 
-async def _warn_of_untyped(ctx: Context, rows: Any, table: str, connection: Connection) -> None:
-    """Warn if a column of a new table gets its type although the first rows have no value there."""
+def _untyped_columns(rows: Any) -> list[Any]:
+    """Return the columns that have neither a value nor a declared type."""
     empty = []
     if _is_frame(rows):
         from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -201,7 +214,24 @@ async def _warn_of_untyped(ctx: Context, rows: Any, table: str, connection: Conn
         empty = [x for x in empty if not (has_source_type(rows, x) or is_unscaled(rows, x))]
     if isinstance(rows, list) and rows and is_table(rows):
         empty = [name for name in rows[0] if all(row.get(name) is None for row in rows)]
-    stored = {each["name"].lower() for each in await connection.tables()} if empty else set()
+    return empty
+
+
+def _is_untyped_query(msg: Message, rows: Any, untyped: Sequence[Any]) -> bool:
+    """Return whether a table has only the column names of a query without rows."""
+    sql = msg.get("sql")
+    if not untyped or len(rows) or not isinstance(sql, dict) or sql.get("count") != 0:
+        return False
+    return all(name in untyped for name in sql.get("columns", ()) if name in rows)
+
+
+async def _warn_of_untyped(
+    ctx: Context, rows: Any, empty: Sequence[Any], database: Database, connection: Connection
+) -> None:
+    """Warn if a column of a new table gets its type although the first rows have no value there."""
+    table, stored = database.table, set[str]()
+    if empty and database.if_exists == "append":
+        stored = {each["name"].lower() for each in await connection.tables()}
     for name in empty if stored.isdisjoint((table.lower(), table.lower().split(".")[-1])) else ():
         is_text = isinstance(rows, list) or rows[name].dtype.kind == "O"
         effect = "TEXT, and later numbers in it sort as text" if is_text else "numbers, not text"

@@ -67,6 +67,17 @@ def to_eager(value: Any) -> Any:
         raise ExpressionError(f"The incoming LazyFrame failed: {error}") from None
 
 
+def table_payload(msg: Mapping[str, Any]) -> Any:
+    """Return the payload; the empty list of an SQL query becomes a table with its columns."""
+    value, sql = msg.get("payload"), msg.get("sql")
+    is_empty_query = isinstance(sql, dict) and sql.get("count") == 0 and sql.get("columns")
+    if is_empty_query and isinstance(value, list) and not value:
+        import pandas as pd
+
+        return pd.DataFrame(columns=msg["sql"]["columns"])
+    return value
+
+
 def to_frame(value: Any) -> pd.DataFrame:
     """Return a table made of a list of rows, a dict of columns, one row, or CSV text.
 

@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.nodes._file_rows import (
     renumber,
     renumbering,
 )
-from vgd_kernel.features.tables.nodes._frames import names, to_frame, to_table
+from vgd_kernel.features.tables.nodes._frames import names, table_payload, to_frame, to_table
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
@@ -199,7 +199,7 @@ class TableStep(Node):
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the step's result for the first input table."""
-        frame, warnings = self.apply(arrivals[0].msg.get("payload") if arrivals else None)
+        frame, warnings = self.apply(table_payload(arrivals[0].msg) if arrivals else None)
         return Preview(table=frame, notes=warnings)
 
     def is_pure(self) -> bool:
@@ -213,7 +213,7 @@ class TableStep(Node):
     def start(self, ctx: Context) -> Receive:
         """Work on one table at a time."""
         import_in_background("pandas")
-        return ctx.parallel(lambda msg: self.execute(ctx, msg, msg.get("payload")), at_once=1)
+        return ctx.parallel(lambda msg: self.execute(ctx, msg, table_payload(msg)), at_once=1)
 
     async def execute(self, ctx: Context, msg: Message, *values: Any) -> Message | None:
         """Return the message with the result; None if an earlier step of its query has failed."""

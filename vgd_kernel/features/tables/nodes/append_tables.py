@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
+from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
@@ -43,7 +44,7 @@ class AppendTables(TableStep):
         yield from appended(table, *others)
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
-        payloads = [arrival.msg.get("payload") for arrival in arrivals]
+        payloads = [table_payload(arrival.msg) for arrival in arrivals]
         frame, warnings = self.apply(*_tables(payloads or [None]))
         return Preview(table=frame, notes=warnings)
 
@@ -69,7 +70,7 @@ class AppendTables(TableStep):
             if rounds.is_doubtful:
                 ctx.log(_STALE, level="warn")
                 add_warnings(messages[0], [_STALE])
-            tables = _tables([each.get("payload") for each in messages])
+            tables = _tables([table_payload(each) for each in messages])
             return await self.execute(ctx, messages[0], *tables)
 
         return ctx.parallel(work, at_once=1)

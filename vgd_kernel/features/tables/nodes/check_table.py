@@ -12,6 +12,7 @@ from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
+from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
@@ -232,7 +233,7 @@ class CheckTable(TableStep):
         step = self.second_output()
 
         async def work(msg: Message) -> Message | None:
-            table = msg.get("payload")
+            table = table_payload(msg)
             valid = await self.execute(ctx, msg, table)
             if step is not None:
                 rows, _ = await asyncio.to_thread(step.apply, table)

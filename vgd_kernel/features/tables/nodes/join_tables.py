@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     zone_warning,
 )
 from vgd_kernel.features.tables.nodes._expression_values import Scope
-from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
@@ -195,7 +195,7 @@ class JoinTables(TableStep):
         tables = {
             "right" if self.is_second(arrival.node, arrival.msg) else "": to_frame(payload)
             for arrival in reversed(arrivals)
-            if (payload := arrival.msg.get("payload")) is not None
+            if (payload := table_payload(arrival.msg)) is not None
         }
         return dict(sorted(tables.items()))  # the first table first
 
@@ -240,7 +240,7 @@ class JoinTables(TableStep):
                     "blue", "ring", f"waiting for the {'first' if is_second else 'second'} table"
                 )
             for first, second in pairs:
-                tables = first.get("payload"), second.get("payload")
+                tables = table_payload(first), table_payload(second)
                 note_jumps(f"{ctx.id}/True", first, self.file_lines(ctx, second)[1])
                 add_warnings(first, second.get("warnings"))
                 first.update(step_results((second, first)))  # a reused second one may be old

@@ -7,7 +7,7 @@ import time
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
+from typing import TYPE_CHECKING, ClassVar, Literal
 
 from pydantic import Field
 
@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumbering
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
-from vgd_kernel.features.tables.nodes._frames import to_frame, to_table
+from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._step import ColumnNames
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
@@ -173,7 +173,7 @@ class WriteTable(TableFileNode):
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the table that arrives, and how it would be written."""
-        table = to_frame(arrivals[0].msg.get("payload") if arrivals else None)
+        table = to_frame(table_payload(arrivals[0].msg) if arrivals else None)
         if not self.path:
             return Preview(table=table)
         style = self.file_style().of(self.path)
@@ -215,7 +215,7 @@ class WriteTable(TableFileNode):
 
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
-            frame = to_table(_with_query_columns(msg))
+            frame = to_table(table_payload(msg))
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             notes.update(
                 change_notes(frame, self.file_style().of(name).format, is_query="sql" in msg)
@@ -256,13 +256,3 @@ class WriteTable(TableFileNode):
             return msg
 
         return appends.deferring_rejection(ctx.parallel(streaming(ctx, self, work), at_once=1))
-
-
-def _with_query_columns(msg: Message) -> Any:
-    """Return the payload; the empty list of a query without rows gets that query's columns."""
-    value, sql = msg.get("payload"), msg.get("sql")
-    if isinstance(value, list) and not value and isinstance(sql, dict) and sql.get("count") == 0:
-        import pandas as pd
-
-        return pd.DataFrame(columns=sql.get("columns") or [])
-    return value
