@@ -741,6 +741,18 @@ def test_a_query_without_rows_is_stored(if_exists, queries, rows):
         assert database.execute("SELECT a, b FROM t").fetchall() == rows
 
 
+def test_a_zone_that_is_guessed_across_files_is_logged():
+    reading = read("t\n2025-07-01T12:00+02:00\n", "t\n2025-12-01T12:00+01:00\n")
+    assert any('"t" was read in the time zone Europe/Berlin' in note for note in reading.notes)
+
+
+@pytest.mark.parametrize("time", ["10-26 02:30", "10-26 03:30", "03-30 02:30", "10-26"])
+def test_a_typed_time_in_a_repeated_hour_gets_a_warning(time):
+    times = pa.array([0], pa.timestamp("us", "Europe/Berlin"))
+    warnings = calculated(f"t >= '2025-{time}'", t=times)[1]
+    assert ["occurs twice" in each for each in warnings] == [True] * (time == "10-26 02:30")
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

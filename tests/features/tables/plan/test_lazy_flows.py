@@ -576,6 +576,24 @@ def test_deferred_tables_are_appended(both_ways):
     assert "planned" not in statuses(both_ways(flow)).values()
 
 
+def test_an_appended_table_without_rows_does_not_end_the_query(both_ways):
+    frame = pd.DataFrame({"n": pd.array([1, None] * 2000)})
+    frame.to_parquet("many.parquet")
+    frame.head(0).astype("int64").to_parquet("none.parquet")
+    flow = Flow()
+    tables = flow.gather(flow.read_table("many.parquet"), flow.read_table("none.parquet"))
+    tables.append_tables().debug()
+    assert not both_ways(flow).logs()
+
+
+def test_a_query_warns_of_a_typed_time_in_a_repeated_hour(both_ways):
+    times = pd.date_range("2025-10-26", periods=4000, freq="min", tz="Europe/Berlin")
+    pd.DataFrame({"t": times}).to_parquet("times.parquet")
+    flow = Flow()
+    flow.read_table("times.parquet").filter_rows("t >= '2025-10-26 02:30'").debug()
+    assert any("occurs twice" in line.text for line in both_ways(flow).logs())
+
+
 def test_without_polars_the_table_is_read_into_memory(both_ways, monkeypatch):
     monkeypatch.setattr(planner, "_MIN_POLARS", (99, 0))
     assert "pip install" in both_ways(sales()).logs()[0].text

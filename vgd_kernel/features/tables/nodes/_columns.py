@@ -223,6 +223,23 @@ def zone_warning(names: Iterable[str]) -> str:
     )
 
 
+def warn_of_repeated_times(table: Table, constants: Iterable[str], column: str) -> None:
+    """Warn if a local time occurs twice in the zone of a column. Both are passed as code."""
+    if table.frame is None:
+        return
+    frames = {table.name: table.frame}
+    for code in constants:
+        time, zone = evaluate(code, frames), evaluate(column, frames).dt.tz
+        if not 1900 < time.year < 2200:  # an open end may overflow in a zone
+            continue
+        if time.tz_localize(zone, ambiguous="NaT", nonexistent="shift_forward").tz is None:
+            last = time.tz_localize(zone, ambiguous=False)
+            table.warn(
+                f"{time} occurs twice in {zone_name(zone)}, so both hours are compared by their "
+                f"clock times. Add a UTC offset, as in {last.isoformat()}."
+            )
+
+
 def warn_of_unknown_type(table: Table, name: str, code: str) -> None:
     """Warn if a column was parsed from text, but no value shows which type it should have."""
     if table.frame is None or "parse_" not in code or table.frame[name].count():

@@ -396,6 +396,9 @@ class Scope:
                 columns = () if self.table.frame is None else self.table.frame.columns
                 names = (x for x in columns for each in same if self.table.column(x) in each.code)
                 self.table.warn(_columns.zone_warning(names))
+            typed = [x.code for x in same if x.constant is not UNDEFINED and not x.has_zone]
+            zoned = next(value for value in same if value.has_zone)
+            _columns.warn_of_repeated_times(self.table, typed, self.series(zoned).code)
             same = [self._without_zone(value) for value in same]
         return same
 

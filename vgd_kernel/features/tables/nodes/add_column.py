@@ -39,7 +39,7 @@ class AddColumn(TableStep):
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
       `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`
     - **Aggregate and window functions**: `sum`, `mean`, `median`, `std`, `min`, `max`,
-      `running_sum`, `rank`, `previous`, `row_number`
+      `running_sum`, `rank` (largest first), `previous`, `row_number`
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,
       `replace`, `contains`, `starts_with`, `ends_with`, `matches`, `text`
     - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `today`, `week`,

@@ -16,6 +16,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
 from vgd_kernel.features.tables.nodes._formats.dates import (
+    GUESSED_ZONE,
     MixedDatesError,
     read_dates,
     wall_clock,
@@ -466,9 +467,7 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
     if typed.rule.caveat:
         reading.warnings.append(f"Column {quoted(name)} {typed.rule.caveat}.")
     if typed.rule.formats and "/" in (zone := getattr(typed.values.type, "tz", None) or ""):
-        reading.notes.append(
-            f"Column {quoted(name)} was read in the time zone {zone}, which has its UTC offsets."
-        )
+        reading.notes.append(GUESSED_ZONE.format(quoted(name), zone))
     if UNGUARD in typed.rule.steps:
         reading.notes.append(
             f"Column {quoted(name)} lost the apostrophe that escapes a leading =, +, - or @."

@@ -256,6 +256,8 @@ def _to_english(cells: pd.Series[Any]) -> list[tuple[str, str]]:
     return steps
 
 
+GUESSED_ZONE = "Column {} was read in the time zone {}, which has its UTC offsets."
+
 MIXED_ZONES = (
     "has UTC offsets of several time zones, so its times were converted to UTC and may fall on "
     'other days. Choose a zone with "dates and text", or set the column type to text'

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
     borrowed_order,
     merge_remark,
 )
-from vgd_kernel.features.tables.nodes._formats.dates import MIXED_ZONES, align_zones
+from vgd_kernel.features.tables.nodes._formats.dates import GUESSED_ZONE, MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
 from vgd_kernel.features.tables.nodes._formats.numbers import has_merged_floats
 from vgd_kernel.features.tables.nodes._formats.options import (
@@ -334,10 +334,14 @@ def joined(parts: list[Part], options: Options) -> Reading:
         for key, file in clashes.items()
     ]
     combined.warnings[:0] = first.warnings
+    zones = {str(getattr(x, "tz", None)) for _, part in parts for x in part.frame.dtypes}
     for name in combined.frame.columns if frames[1:] else ():
         columns = [frame[name] for frame in frames if name in frame]
         if (dtype := combined.frame[name].dtype).kind in "OU":
             combined.warnings += type_warnings(name, columns, dtype)
+        elif "/" in (zone := str(getattr(dtype, "tz", None))) and zone not in zones:
+            note_zone(combined.frame, zone, is_guessed=True)
+            combined.notes.append(GUESSED_ZONE.format(quoted(name), zone))
         if combined.guesses.get("format") in ("feather", "parquet"):
             combined.notes += _type_drift(name, columns)
     for remarks in (combined.notes, combined.warnings):

@@ -49,7 +49,7 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
                 raise NotLowered(f'Column "{name}" has different types in the tables.')
     samples = [table.sample for table in tables]
     dtypes = {name: [each.dtypes.get(name) for each in samples] for name in kinds}
-    varying = [x for x in kinds if len({(str(y), declared_order(y)) for y in dtypes[x]}) > 1]
+    varying = [x for x in kinds if len(set(map(_value_type, dtypes[x]))) > 1]
     if not varying:
         return _appended(tables)
     warnings = step.apply(*samples)[1]
@@ -68,6 +68,11 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
         return warnings
 
     return replace(_appended(tables), reads=frozenset(varying), checks=[Check(measure, judge)])
+
+
+def _value_type(dtype: object) -> object:
+    """Return a key that is equal for dtypes that differ at most in being nullable."""
+    return str(dtype).lower().replace("boolean", "bool"), declared_order(dtype)
 
 
 def _appended(tables: Sequence[Query]) -> Query:
