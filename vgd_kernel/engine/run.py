@@ -260,9 +260,7 @@ class Run:
         self._folder.take(self._components.plan, installation)
         self._has_started = True
         if self.options.persister is not None and self.options.persister.snapshot:
-            self._starter.hosts.release_locks(self._nodes)
-            self._starter.hosts.resume_loops()
-            self._starter.hosts.note_restored_copies()
+            self._starter.hosts.resume()
         self._folder.around(self._starter.start)(nodes=self._nodes.values())
         self.custody.resume()
         self._check_imports(self._nodes)

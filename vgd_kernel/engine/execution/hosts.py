@@ -26,13 +26,11 @@ from vgd_kernel.engine.scheduling.clock import LoopClock
 from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans, altered_keys, export_values
 from vgd_kernel.engine.state.contexts import GLOBAL
-from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global
-from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import FlowError, Problem, field_problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import Analysis, may_keep_objects
+from vgd_kernel.model.js.fast_path import Analysis
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
@@ -46,11 +44,6 @@ _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-lis
 _IDLE_POLL_S = 0.02
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
-
-_COPIES = (
-    "Its messages waited over a restart, so their objects are now copies, not those in the "
-    "context. Look them up there by ID."
-)
 
 
 def _functions(plan: Plan, ids: Iterable[str]) -> set[str]:
@@ -159,19 +152,11 @@ class Hosts:
         for id in (before.refreshed | self.islands.refreshed) & self._components.nodes.keys():
             is_on = id in self.islands.refreshed
             self._components.nodes[id].refresh = partial(self._refresh, id) if is_on else None
-        for id in () if before.hosted else self._with_restored_copies():
-            self._components.reports.log(self._components.nodes[id], "warn", _COPIES)
-        self._move_contexts(before)
+        if self.islands.sharing and not before.hosted:
+            from vgd_kernel.engine.execution import restarts  # slow, and most runs do not need it
 
-    def _with_restored_copies(self) -> Iterator[str]:
-        """Yield the starting nodes whose restored messages may have had objects of a context."""
-        contexts, nodes = self._components.contexts, self._components.nodes
-        pending = self._components.custody.restored_receivers()
-        for id in self.islands.sharing & nodes.keys():
-            was_held = id in contexts.logs or HELD in contexts.states.get(id, ())
-            was_working = id in pending and any(nodes[id].plan.wires)
-            if nodes[id].target is None and (was_working or (was_held and nodes[id].refresh)):
-                yield id
+            restarts.warn_of_hosted_copies(self._components, self.islands)
+        self._move_contexts(before)
 
     def _move_contexts(self, before: Islands) -> None:
         """Prepare the contexts of the tabs that change their engine, and log what they lose."""
@@ -460,58 +445,18 @@ class Hosts:
 
     def release_locks(self, restarted: Iterable[str]) -> None:
         """Release the locks in contexts that the ended timers and calls of some nodes held."""
-        from vgd_kernel.engine.state.stale_locks import release_stale_locks, state_beside_timers
+        from vgd_kernel.engine.execution import restarts
 
-        components = self._components
-        nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
-        ids = [id for id in restarted if id in nodes]
-        warnings = list(release_stale_locks(components.contexts, nodes, ids, holding))
-        for id, text in warnings:
-            components.reports.log(components.nodes.get(id), "warn", text)
-        others = sorted(set(ids).difference(dict(warnings)))
-        for id, text in state_beside_timers(components.contexts, nodes, others):
-            components.reports.log(components.nodes.get(id), "info", text)
+        restarts.release_locks(self._components, restarted)
 
-    def resume_loops(self) -> None:
-        """Keep start-up messages out of the loops that have a restored one, or else warn."""
-        from vgd_kernel.engine.state import resumed_loops as loops
+    def resume(self) -> None:
+        """Prepare restored state before the nodes start."""
+        from vgd_kernel.engine.execution import restarts
 
-        components = self._components
-        plan, holding = components.plan, components.contexts.nodes_with_messages()
-        for id, is_redundant, _ in loops.loop_starts(plan.nodes, holding):
-            if is_redundant and id not in self.islands_of(plan).hosted:
-                self._resumed.append(components.nodes[id])
-                components.reports.log(components.nodes[id], "info", loops.SKIPPED)
-            else:
-                components.reports.log(components.nodes[id], "warn", loops.DOUBLED)
-
-    def note_restored_copies(self) -> None:
-        """Name the restored messages whose objects a core node may have shared with a context."""
-        from vgd_kernel.engine.state.stale_locks import neighbors
-
-        components = self._components
-        nodes = components.plan.nodes
-        holding = components.contexts.nodes_with_messages() & nodes.keys()
-        senders = neighbors(nodes)[1] if holding else {}
-        for id in holding - self.islands_of(components.plan).sharing if holding else ():
-            before = (nodes[each] for each in reachable([id], senders.__getitem__))
-            if any(x.builtin_type != "function" and may_keep_objects(x.entry) for x in before):
-                components.reports.log(components.nodes[id], "info", _COPIES)
-
-    def restart_loops(self, starting: Collection[str]) -> None:
-        """Drop the messages that a deploy would carry into loops that start again, or else warn."""
-        from vgd_kernel.engine.state import resumed_loops as loops
-
-        components = self._components
-        logs, custody = components.contexts.logs, components.custody
-        for id, _, loop in loops.loop_starts(components.plan.nodes, {*logs, *custody.carried()}):
-            if id in starting and loop:
-                custody.discard(loop)
-                for holder in loop:
-                    logs.pop(holder, None)
-                components.reports.log(components.nodes[id], "info", loops.REPLACED)
-            elif id in starting:
-                components.reports.log(components.nodes[id], "warn", loops.DOUBLED)
+        self.release_locks(self._components.nodes)
+        islands = self.islands_of(self._components.plan)
+        self._resumed = restarts.resume_loops(self._components, islands)
+        restarts.note_core_copies(self._components, islands)
 
     def env(self, container: str, group: str, name: str) -> Any:
         return self._components.plan.environment.scope({"z": container, "g": group}).get(name)

@@ -184,7 +184,9 @@ async def deploy(
         if id in nodes:
             starter.renew(nodes[id])
     if custody.is_on and not change.keeps_data:
-        starter.hosts.restart_loops({node.id for node in starting})
+        from vgd_kernel.engine.execution.restarts import restart_loops  # slow to import
+
+        restart_loops(components, {node.id for node in starting})
     with without_collector():
         starter.start(starting)
     if stopping:
