@@ -40,6 +40,7 @@ _REPLACED = (  # a type, the values that it replaces, and how
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers, then to text'
 _AS_TEXT = "sorts numbers, dates and booleans as text. Change its type, or send text"
+_MERGES = "turns text such as 3.10 or 24E01 into numbers. Store codes as TEXT"
 _KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
 _DROPS_ZONE = (
@@ -129,6 +130,8 @@ def losses(
             effect = _AS_TEXT if any(map(_is_typed, _cells(columns.get(name, ()), type))) else ""
         elif not effect and database.dialect == "sqlite" and _NO_TEXT.match(type):
             effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
+        if not effect and database.table and NUMERIC.match(type):
+            effect = _MERGES if any(map(_is_code, _cells(columns.get(name, ()), type))) else ""
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
 
@@ -226,6 +229,12 @@ def _is_typed(cell: Any) -> bool:
 def _is_word(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else cell
     return isinstance(value, str) and not _NUMBER.fullmatch(value)
+
+
+def _is_code(cell: Any) -> bool:
+    """Return whether a string would lose its spelling as a number."""
+    value = cell.as_py() if hasattr(cell, "as_py") else cell
+    return isinstance(value, str) and bool(re.fullmatch(r"\d+([eE]\d+|\.\d*0)", value))
 
 
 def columns_of(values: Any) -> dict[str, Any]:

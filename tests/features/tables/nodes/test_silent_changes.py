@@ -753,6 +753,35 @@ def test_a_typed_time_in_a_repeated_hour_gets_a_warning(time):
     assert ["occurs twice" in each for each in warnings] == [True] * (time == "10-26 02:30")
 
 
+@pytest.mark.parametrize(
+    "cell",
+    ["11/2027", "11/27", "30.11.27", "1/2/27", "2027/1/2", "30-NOV-2027", "Nov 3, 2027", "Nov-27"],
+)
+def test_dates_that_are_compared_as_text_get_a_warning(cell):
+    assert "ordered as text" in calculated("e > '2029-01-01'", e=[cell])[1][0]
+    assert not calculated("e > 'b'", e=["1.2.3", "Marta", "A-17"])[1]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "text"), [(None, 10, "become text"), (5, "24E01", "becomes a number")]
+)
+def test_an_append_that_sqlite_converts_gets_a_warning(first, second, text):
+    stored({"v": [first]}, "t.sqlite")
+    frame = pd.DataFrame({"v": [second]})
+    assert text in write(frame, "t.sqlite", Style(appends=True), LocalPublishing(), Options())[0]
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+@pytest.mark.parametrize("cell", ["24E01", "3.10"])
+def test_codes_that_sql_stores_as_numbers_get_a_warning(engine, cell):
+    flow = Flow()
+    rows = flow.inject(payload=[{"v": cell}], once=True)
+    rows.sql(engine=engine, table="t", setup="CREATE TABLE t (v DOUBLE)")
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert any("Store codes as TEXT" in line.text for line in run.logs())
+
+
 def test_over_names_the_window_node():
     with pytest.raises(Exception, match='"window" node'):
         calculated("x / sum(x) over (partition by g)", x=[1])

@@ -442,14 +442,23 @@ def warn_of_unclear_dates(table: Table, name: str) -> None:
         and functions()["order_kind"](column) == "text"
     ):
         table.warn(
-            f'Column "{name}" is ordered as text, because its dates do not show which part is the '
-            'day. Convert it with "dates and text".'
+            f'Column "{name}" is ordered as text, because its dates are not in ISO format or do '
+            'not show which part is the day. Convert it with "dates and text".'
         )
 
 
+_MONTH = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"
+DATE_TEXT = (
+    r"(?:\d\d?[-./]\d\d?[-./]\d{4}|[0-3]\d[-.][01]\d[-.]\d\d|\d{1,4}/\d\d?/\d\d?)\b.*"
+    r"|[01]?\d[-/][12]\d{3}|[01]\d/\d\d"
+    rf"|(?:\d\d?[-./ ]{{0,2}})?{_MONTH}[-/ ]?(?:\d\d?,? )?(?:\d\d){{1,2}}\b.*"
+)
+"""Dates and months in other notations than ISO, such as 01/02/24, 11/2027 or 30-NOV-2027."""
+
+
 def looks_like_dates(column: pd.Series[Any]) -> bool:
-    """Return whether at least half of the strings start like 01/02/2024."""
-    return bool(functions()["matching_share"](column, r"\d\d?[-./]\d\d?[-./]\d{4}\b.*") >= 0.5)
+    """Return whether at least half of the strings are `DATE_TEXT`."""
+    return bool(functions()["matching_share"](column, f"(?:{DATE_TEXT})") >= 0.5)
 
 
 def warn_of_merging(table: Table, name: str, code: str) -> None:

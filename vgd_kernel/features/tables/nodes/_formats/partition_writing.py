@@ -217,7 +217,7 @@ def _partitions(
     for frame in map(plain, batches):
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: _key_kind(frame[key]) for key in keys if frame[key].count()}
-        empty_keys = [key for key in keys if len(frame) and key not in (*kinds, *typed)]
+        empty_keys = [key for key in keys if key not in (*kinds, *typed)]
         for key in empty_keys:
             is_untyped = frame[key].dtype.kind == "f" and not has_source_type(frame, key)
             if not is_untyped and (kind := _declared_kind(frame[key])) not in ("text", "unknown"):

@@ -137,6 +137,18 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
             )
 
 
+def type_conflicts(column: pd.Series, stored: str) -> list[str]:
+    """Return a warning if SQLite would store numbers as text, or text as numbers."""
+    start = f'Column "{column.name}" is stored as {stored}'
+    advice = 'Set its type in "read table", and write to a new table.'
+    if re.search("(?i)CHAR|CLOB|TEXT", stored) and column.dtype.kind in "biuf" and column.count():
+        return [f"{start}, so the new numbers become text, and 10 sorts before 9. {advice}"]
+    is_numeric = re.search("(?i)INT|REAL|FLOA|DOUB|NUM|DEC|BOOL", stored)
+    if is_numeric and column.dtype.kind in "OU" and str in map(type, cells_of(column)):
+        return [f"{start}, so new text such as 3.10 or 24E01 becomes a number. {advice}"]
+    return []
+
+
 def table_for(name: str, database: sqlite3.Connection) -> str:
     """Return a table name that differs from those written for other names, ignoring case.
 
@@ -194,6 +206,7 @@ def write_rows(
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
+            notes += type_conflicts(frame[own], stored)
             targets[list(frame).index(own)] = sql_name(own), stored
             clocks = cells_of(frame[own]) if stored == "DATE" != types[own] else ()
             if any(re.search(r"\d[T ][0:.]*[1-9]", str(cell)) for cell in clocks):

@@ -8,6 +8,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import (
+    DATE_TEXT,
     INTEGER_TEXT,
     looks_like_dates,
     text_order_warning,
@@ -46,10 +47,11 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
+        is_date = pl.col(name).str.contains(rf"^\s*(?:{DATE_TEXT})")
         is_integer = pl.col(name).str.contains(f"^{INTEGER_TEXT}$")
         lengths = pl.when(is_integer).then(pl.col(name).str.len_bytes())
         return table.select(
-            rows=may_be_number(pl.col(name)).sum(),
+            rows=(may_be_number(pl.col(name)) | is_date).sum(),
             filled=is_filled.sum(),
             spread=(lengths.max() - lengths.min()).fill_null(0),
         )
