@@ -26,7 +26,7 @@ def test_a_pipeline_runs_fails_and_continues_after_a_fix(lab: Lab, page: Page) -
         for id, x, y, wires in steps
     ]  # fmt: skip
     write_json(folder / "rides.flow.json", [{"id": "t", "type": "tab"}, *nodes])
-    parameters = "days = 7  # How far to look back\ncity = 'Oslo'"
+    parameters = "days = 7  # How far to look back\ncity = 'Oslo'\nfleet = 9007199254740993"
     write_notebook(folder / "extract.ipynb", parameters, {"rides": "days * 10"}, HOLD)
     write_notebook(folder / "revenue.ipynb", "rides = 0", {"revenue": "rides * 2"})
     write_notebook(folder / "usage.ipynb", "rides = 0", {"minutes": "rides / 0"})
@@ -40,6 +40,7 @@ def test_a_pipeline_runs_fails_and_continues_after_a_fix(lab: Lab, page: Page) -
     # 1. The form has the notebook's parameters.
     editor.get_by_test_id("node-extract").dblclick()
     expect(editor.get_by_test_id("parameter-days")).to_have_value("7", timeout=RUN_MS)
+    expect(editor.get_by_test_id("parameter-fleet")).to_have_value("9007199254740993")
     editor.get_by_test_id("parameter-days").fill("3")
     picture(page, "pipeline-form")
     set_theme(page, "Dark")

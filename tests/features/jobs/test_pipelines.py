@@ -21,7 +21,7 @@ import pytest
 from patience import PATIENCE_S
 from waiting import wait_until
 
-from vgd_kernel import Flow, equipment
+from vgd_kernel import Flow, equipment, expr, msg
 from vgd_kernel.features.jobs.cli import flow_process
 from vgd_kernel.features.jobs.histories import histories_of, prepare_retry
 from vgd_kernel.features.jobs.run_history.stored import StoredRun
@@ -939,6 +939,32 @@ def test_a_notebook_job_that_is_tried_again_says_so(folder, in_process):
     for resume in (None, "1"):
         run_real_job(folder / "a.ipynb", folder / "runs/1", "1", resume, {})
         assert ("a.ipynb ran again" in warning_of(folder / "runs/1")) == bool(resume)
+
+
+LONG_ID = str(2**53 + 1)
+
+
+@pytest.mark.parametrize(
+    "value", [expr.typed(LONG_ID, "num"), expr.typed("${ID}", "num"), "${ID}", expr.env("ID")]
+)
+def test_a_long_id_from_a_form_reaches_its_notebook(folder, in_process, value):
+    write_step(folder, "a")
+    flow = Flow("ids")
+    flow.notebook("a.ipynb", parameters={"size": value})
+    flow["tab"].configure(parameters={"ID": expr.typed(LONG_ID, "num")})
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+    assert (folder / "a").read_text() == f"(0, {LONG_ID}, [])"
+
+
+def test_a_long_id_that_an_earlier_node_has_rounded_gets_a_warning(folder, in_process):
+    write_step(folder, "a")
+    flow = Flow("ids")
+    start = flow.inject(payload=expr.typed(LONG_ID, "num"), once=True)
+    start.notebook("a.ipynb", parameters={"size": msg.payload})
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert any("may have been rounded" in line.text for line in run.logs())
 
 
 OVERLAPPING_STEP = """

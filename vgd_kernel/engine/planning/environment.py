@@ -23,7 +23,7 @@ from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED, clone_value
 from vgd_kernel.model.security.redaction import conceal
-from vgd_kernel.model.values.typed_inputs import constant_input
+from vgd_kernel.model.values.typed_inputs import constant_input, with_exact_integer
 
 logger = logging.getLogger(__name__)
 
@@ -98,7 +98,7 @@ class Scope:
                     return compile_jsonata(
                         str(value), cast("Context", _ParentScopes(self._parent))
                     )({})
-            return constant_input(value, str(kind))
+            return constant_input(with_exact_integer(value, kind), str(kind))
         except (VgdError, ValueError) as error:
             logger.warning("Could not evaluate the environment variable %s: %s", name, error)
             return UNDEFINED

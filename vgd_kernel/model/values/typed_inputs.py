@@ -257,6 +257,12 @@ def constant_input(value: Any, type: str) -> Any:
     return value
 
 
+def with_exact_integer(value: Any, type: str) -> Any:
+    """Parse an integer that a ``num`` input would round; for parameters, which may be long IDs."""
+    is_long = type == "num" and re.fullmatch(r"\s*[-+]?[0-9]{16,300}\s*", str(value))
+    return int(value) if is_long else value
+
+
 def compile_target(value: str, type: Target, ctx: Context) -> Put:
     """Return a setter for a path in the message, flow context or global context.
 

@@ -32,7 +32,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.registry import mention
 from vgd_kernel.model.values.paths import parse_message_path
-from vgd_kernel.model.values.typed_inputs import constant_input, parse_json
+from vgd_kernel.model.values.typed_inputs import constant_input, parse_json, with_exact_integer
 from vgd_kernel.nodes.common.inject import Inject
 
 Config = TypeVar("Config", bound=BaseModel)
@@ -375,6 +375,7 @@ def constant(value: Any, kind: str, where: str) -> Any:
             "notebook."
         )
     try:
+        value = with_exact_integer(value, kind)
         plain = parse_json(to_text(value)) if kind == "json" else constant_input(value, kind)
         return json.loads(json.dumps(plain, allow_nan=False))
     except (ExpressionError, ValueError):

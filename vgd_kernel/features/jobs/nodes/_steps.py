@@ -20,7 +20,7 @@ from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import RUN_IDS, UNDEFINED
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
-from vgd_kernel.model.values.typed_inputs import compile_input, parse_json
+from vgd_kernel.model.values.typed_inputs import compile_input, parse_json, with_exact_integer
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Runs a step, given the message and the values that are available by name."""
@@ -166,7 +166,11 @@ def _row(name: str, value: Any) -> dict[str, Any]:
 
 def compile_values(ctx: Context, rows: Iterable[Value]) -> Callable[[Message], dict[str, Any]]:
     """Return a function that evaluates the rows for a message, omitting missing values."""
-    compiled = [(row.p, compile_input(row.v, row.vt, ctx)) for row in rows if row.p]
+    compiled = [
+        (row.p, compile_input(with_exact_integer(row.v, row.vt), row.vt, ctx))
+        for row in rows
+        if row.p
+    ]
 
     def values(msg: Message) -> dict[str, Any]:
         evaluated = {name: evaluate(msg) for name, evaluate in compiled}

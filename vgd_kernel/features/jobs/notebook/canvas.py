@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import json
 from collections.abc import Iterator, Mapping
 from functools import partial
 from pathlib import Path
@@ -91,6 +92,20 @@ def _update(flow: Flow, job: Mapping[str, Any]) -> None:
     connect().change_job(job["id"], target=job_target(connect(), file, ""))
 
 
+_EXAMPLES = {
+    "date": "A date, such as 2026-01-31",
+    "datetime": "A time, such as 2026-01-31T06:00",
+    "Decimal": "A decimal, such as 19.90",
+}
+
+
+def _as_text(default: Any) -> str | None:
+    """Return a default as the form shows it. The browser would round long integers."""
+    if default is None or isinstance(default, str):
+        return default
+    return json.dumps(default, ensure_ascii=False, default=repr)
+
+
 def step_questions(backend: CanvasBackend) -> dict[str, Ask]:
     """Return the requests ``notebook.parameters``, ``notebook.path`` and ``notebook.copy``."""
 
@@ -109,7 +124,12 @@ def step_questions(backend: CanvasBackend) -> dict[str, Ask]:
         if declared == {} and (names := reader.untagged(data)):
             raise FlowError(reader.untagged_warning(Path(notebook), names[:5]))
         return [
-            {"name": each.name, "default": each.default, "kind": each.kind, "help": each.help}
+            {
+                "name": each.name,
+                "default": _as_text(each.default),
+                "kind": each.kind,
+                "help": each.help or _EXAMPLES.get(each.object_type, ""),
+            }
             for each in (declared or {}).values()
         ]
 

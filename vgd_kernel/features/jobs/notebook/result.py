@@ -61,8 +61,10 @@ def _change(value: Any) -> str:
     if hasattr(type(value), "reset_index"):
         return "tables lose their index and types, and a DataFrame keeps 200 rows; pass a file"
     if isinstance(value, Decimal):
-        return "decimals become floats or text; declare the next step's parameter as Decimal"
-    return "dates become text" if isinstance(value, date) else ""
+        return "decimals become floats or text; pass str(value) to a parameter declared as Decimal"
+    if isinstance(value, date):
+        return "dates become text; pass value.isoformat() to a parameter declared as a date"
+    return ""
 
 
 def output(name: str) -> Path:

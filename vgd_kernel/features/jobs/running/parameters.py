@@ -172,6 +172,12 @@ def type_warnings(
                 f"The parameter {name!r} gets {value!r}, but its default {parameter.default!r} has "
                 f"the type {parameter.kind}. The value is passed anyway. Check it for typos."
             )
+        is_rounded = isinstance(value, float) and abs(value) >= 2**53
+        if is_rounded and parameter and parameter.kind != "float":
+            warnings.append(
+                f"The parameter {name!r} gets the float {value:.0f}, whose last digits may have "
+                "been rounded. Pass long IDs as strings."
+            )
         kind = parameter.object_type if parameter and name != due and value is not None else ""
         if parameter and kind and not object_source(parameter, value):
             advice = "Check its format" if parameter.is_converted else f"Declare `{name}: {kind}`"

@@ -46,7 +46,16 @@ export function ParameterFields(): JSX.Element {
       {warning}
     </p>
   ));
-  if (own.length === 0 && !isNotebook) return <>{remarks}</>;
+  if (own.length === 0 && !isNotebook) {
+    return (
+      <>
+        <p className="vgd-description">
+          To add parameters, double-click the flow’s tab and add environment variables.
+        </p>
+        {remarks}
+      </>
+    );
+  }
   const names = new Set(parameters.map(({ name }) => name));
   const values = Object.entries(objectOf(plan['parameters']));
   const declared = values.filter(([name]) => names.has(name));
