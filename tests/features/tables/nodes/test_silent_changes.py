@@ -16,6 +16,7 @@ from pyarrow import parquet
 from typed_tables import COLUMNS, comparable
 
 from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes._figure import Chart, draw
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -780,6 +781,24 @@ def test_codes_that_sql_stores_as_numbers_get_a_warning(engine, cell):
     with flow.run() as run:
         assert run.wait(PATIENCE_S)
         assert any("Store codes as TEXT" in line.text for line in run.logs())
+
+
+@pytest.mark.parametrize("ids", [[2**53, 2**53 + 1], ["007", "7"]])
+def test_each_id_gets_its_own_bar(ids):
+    figure = draw([{"id": id, "v": 1} for id in ids], Chart("bar", "id", ("v",)))
+    assert figure["layout"]["xaxis"]["type"] == "category"
+    assert figure["data"][0]["x"] == list(map(str, ids))
+
+
+def test_a_code_that_is_compared_as_a_number_gets_a_warning():
+    assert '"24E01" equals 240' in calculated("b = 240", b=["24E01", "240"])[1][0]
+
+
+def test_partition_keys_without_rows_get_a_warning():
+    frame = pd.DataFrame({"year": [1], "v": [1]}).head(0)
+    style = Style(format="parquet", partition_by=("year",))
+    warnings = write_partitions([frame], "days", style, LocalPublishing(), Options())
+    assert '"year" has no type in folder names' in warnings[0]
 
 
 def test_over_names_the_window_node():

@@ -586,11 +586,12 @@ def _needs_all_digits(scope: Scope, *values: Value) -> bool:
 def _warn_of_codes(scope: Scope, *values: Value) -> None:
     frame = scope.table.frame
     for name in (each.column for each in values if each.kind == "text" and each.column):
-        if frame is not None and frame[name].astype("string").str.match(r"0\d").any():
-            scope.table.warn(
-                f'Column "{name}" is compared as numbers, so "007" equals 7. To compare it as '
-                "text, put the other value in quotes or in text(…)."
-            )
+        for pattern, example in ((r"0\d", '"007" equals 7'), (r"\d+[eE]\d", '"24E01" equals 240')):
+            if frame is not None and frame[name].astype("string").str.match(pattern).any():
+                scope.table.warn(
+                    f'Column "{name}" is compared as numbers, so {example}. To compare it as '
+                    "text, put the other value in quotes or in text(…)."
+                )
 
 
 def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:

@@ -175,6 +175,10 @@ def draw(rows: Sequence[Row], chart: Chart) -> Json:
             named.add(trace.get("name", ""))
             data.append(trace)
     layout = _layout(chart) | {"showlegend": len(named) > 1}
+    if chart.kind in ("bar", "box") and any(_is_code(x) for t in data for x in t.get("x", ())):
+        layout["xaxis"]["type"] = "category"
+        for trace in data:
+            trace["x"] = [_label(None) if x is None else str(x) for x in trace["x"]]
     if chart.facet:
         _lay_out_panels(layout, [_label(panel) for panel in panels])
     return {"data": data, "layout": layout}
@@ -231,6 +235,13 @@ def _trace(rows: Sequence[Row], chart: Chart, name: str) -> Json:
         if chart.kind in ("bar", "box") and None in cells and _are_categories(cells):
             trace["x"] = [_label(None) if cell is None else cell for cell in cells]
     return trace
+
+
+def _is_code(cell: Any) -> bool:
+    """Return whether a browser would lose digits of a cell on a numeric axis, as of 007."""
+    if isinstance(cell, int):
+        return abs(cell) >= 2**53
+    return isinstance(cell, str) and bool(re.fullmatch(r"0\d+|\d{16,}", cell))
 
 
 def _are_categories(cells: list[Any]) -> bool:
