@@ -361,6 +361,7 @@ paths:
               properties:
                 parameters: {type: object, description: Parameter overrides for this run.}
                 resume: {type: string, description: The ID of a run whose finished notebooks are reused.}
+                repeat: {type: string, description: The ID of a run whose parameters are used instead of the job's.}
                 within: {type: string, description: The ID of the parent run that waits for this one.}
                 due_time: {type: string, description: "The logical date or time of the run, in ISO format. Defaults to now."}
       responses:

@@ -316,6 +316,7 @@ class Schedule:
         within: str = "",
         traceparent: str = "",
         due_time: str = "",
+        repeats: str = "",
     ) -> JobRun:
         """Queue one run of a job, and return it.
 
@@ -328,6 +329,7 @@ class Schedule:
             traceparent: The trace that it belongs to.
             due_time: ISO date or time that the run is for. When empty, it is that of the run in
                 ``resumes`` or ``within``, else the value of the due time's parameter, else now.
+            repeats: Id of an earlier run, whose parameters are used instead of the job's.
 
         Raises:
             FieldError: A parameter is invalid, or the run would wait for itself.
@@ -345,9 +347,10 @@ class Schedule:
                 raise FieldError(("resume", text))
         await self._check_waiting(job, within)
         values = await asyncio.to_thread(self._launcher.values, job, parameters or {})
-        resumed = dict(origin.parameters) if origin and resumes else {}
-        if origin and due_time:
-            resumed.pop(origin.due_parameter, None)
+        earlier = await self.run(id, resumes or repeats) if resumes or repeats else None
+        defaults = dict((earlier or job).parameters)
+        if earlier and due_time:
+            defaults.pop(earlier.due_parameter, None)
         run = JobRun(
             id=_new_id(),
             job=id,
@@ -358,7 +361,7 @@ class Schedule:
             resumes=resumes,
             within=within,
             traceparent=traceparent,
-            parameters={**job.parameters, **resumed, **values},
+            parameters=defaults | values,
         )
         await asyncio.to_thread(self._store[RunTable].add, run)
         self._execution.add(job, [run])

@@ -39,6 +39,7 @@ class RunBody(Body):
 
     parameters: dict[str, Any] = Field(default_factory=dict)
     resume: str = ""
+    repeat: str = ""
     within: str = ""
     due_time: str = ""
 
@@ -78,6 +79,7 @@ class RunsHandler(VGDHandler):
             body.parameters,
             cause=cause,
             resumes=body.resume,
+            repeats=body.repeat,
             within=body.within,
             due_time=body.due_time,
             traceparent=trace.headers()["traceparent"] if trace and trace.is_sampled else "",

@@ -184,7 +184,11 @@ function Actions({ run, job }: RunProps): JSX.Element | null {
     <>
       <div className="vgd-side-actions">
         {isOver(run)
-          ? button('run-again', 'Run again', () => void retry({ parameters, due_time }))
+          ? button(
+              'run-again',
+              'Run again',
+              () => void retry({ parameters, due_time, repeat: run.id })
+            )
           : button('run-cancel', 'Cancel', () => {
               ask('POST', [...runs, run.id, 'cancel'], {});
             })}

@@ -111,7 +111,11 @@ describe('the panel of jobs', () => {
     expect(changes()).toEqual([
       ['POST', ['jobs', 'j1', 'runs'], {}],
       ['POST', ['jobs', 'j1', 'pause'], {}],
-      ['POST', ['jobs', 'j1', 'runs'], { parameters: { region: 'west' }, due_time: '' }],
+      [
+        'POST',
+        ['jobs', 'j1', 'runs'],
+        { parameters: { region: 'west' }, due_time: '', repeat: 'r1' }
+      ],
       ['DELETE', ['jobs', 'j1'], undefined]
     ]);
   });
@@ -183,7 +187,7 @@ describe('the panel of jobs', () => {
     await press('run-again');
     expect(changes()).toEqual([]);
     await press('retry-yes');
-    const body = { parameters: { region: 'west' }, due_time: '' };
+    const body = { parameters: { region: 'west' }, due_time: '', repeat: 'r1' };
     expect(changes()).toEqual([['POST', ['jobs', 'j1', 'runs'], body]]);
   });
 
