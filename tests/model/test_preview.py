@@ -16,6 +16,10 @@ def test_what_is_small_and_plain_stays_as_it_is(value):
     assert preview(value) == value
 
 
+def test_an_integer_that_a_browser_would_round_is_sent_as_text():
+    assert preview(2**53 + 1)["text"] == "9007199254740993"
+
+
 def test_a_long_text_is_cut_and_says_how_long_it_is():
     shown = preview("x" * 10_000)
     assert (shown["$vgd"], shown["size"], shown["start"]) == ("text", 10_000, "x" * LONGEST_TEXT)

@@ -20,6 +20,17 @@ export function parseExact(text: string): unknown {
   );
 }
 
+/** Like `JSON.parse`, for typed text that cannot hold bigints: it refuses to change an integer. */
+export function parseWithoutRounding(text: string): unknown {
+  const value: unknown = JSON.parse(text);
+  for (const [token] of text.matchAll(STRING_OR_NUMBER)) {
+    if (/^-?\d{16,}$/.test(token) && String(Number(token)) !== token) {
+      throw new RangeError(`${token} would lose digits. Enter it as a string`);
+    }
+  }
+  return value;
+}
+
 /** Like `JSON.stringify`, with bigints as numbers. */
 export function stringifyExact(value: unknown): string {
   return JSON.stringify(value ?? null, (_, item: unknown) =>

@@ -1,5 +1,9 @@
 import { expect, test } from 'vitest';
-import { parseExact, stringifyExact } from '../../../labextension/src/model/exactJson.js';
+import {
+  parseExact,
+  parseWithoutRounding,
+  stringifyExact
+} from '../../../labextension/src/model/exactJson.js';
 
 test.each([
   ['9007199254740991', 9007199254740991],
@@ -15,4 +19,12 @@ test.each([
 
 test.each(['009007199254740993', '{9007199254740993:1}'])('%s is not JSON', text => {
   expect(() => parseExact(text)).toThrow(SyntaxError);
+});
+
+test('typed JSON refuses only the integers that would change', () => {
+  expect(() => parseWithoutRounding('{"id": 9007199254740993}')).toThrow('would lose digits');
+  expect(parseWithoutRounding('["9007199254740993", 10000000000000000]')).toEqual([
+    '9007199254740993',
+    1e16
+  ]);
 });

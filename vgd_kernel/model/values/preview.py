@@ -48,8 +48,7 @@ def preview(value: Any, *, most: int = 200, text: int = LONGEST_TEXT, exact: boo
         value: Anything that a message can carry; it is not changed.
         most: How many values are looked at, in all containers together.
         text: How many characters of each text are taken.
-        exact: Mark integers that a browser would round, and decimals, as ``number``; write dates
-            with their own time zone and precision.
+        exact: Mark decimals as ``number``; write dates with their own time zone and precision.
     """
     return _Preview(most, text, exact=exact).of(value, 0)
 
@@ -92,7 +91,7 @@ class _Preview:
                 return str(value)
             return {MARK: "text", "size": len(value), "start": value[: self.text]}
         if isinstance(value, int):
-            is_rounded = self.exact and abs(value) >= 2**53
+            is_rounded = abs(value) >= 2**53  # by a browser
             return {MARK: "number", "text": str(Decimal(value))} if is_rounded else int(value)
         if isinstance(value, float):
             if math.isfinite(value):

@@ -2,6 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import type { Json } from '../../model/entry.js';
+import { parseWithoutRounding } from '../../model/exactJson.js';
 import type { InputProps } from './inputs.js';
 
 export function JsonInput({ id, value, describedBy, testId, onChange }: InputProps): JSX.Element {
@@ -26,7 +27,7 @@ export function JsonInput({ id, value, describedBy, testId, onChange }: InputPro
 /** Parses JSON. Invalid text stays a string, which validation rejects. */
 function parsed(text: string): Json {
   try {
-    return JSON.parse(text) as Json;
+    return parseWithoutRounding(text) as Json;
   } catch {
     return text;
   }

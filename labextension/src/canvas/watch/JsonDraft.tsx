@@ -2,6 +2,7 @@
 
 import { useMemo, useState, type JSX } from 'react';
 import type { Json } from '../../model/entry.js';
+import { parseWithoutRounding } from '../../model/exactJson.js';
 import { reasonOf } from '../../model/reason.js';
 import { CodeText, lineIn } from '../form/CodeText.js';
 
@@ -80,7 +81,7 @@ export function JsonDraft(props: JsonDraftProps): JSX.Element {
 
 function read(text: string, check?: (value: Json) => string): { value: Json; reason: string } {
   try {
-    const value = JSON.parse(text) as Json;
+    const value = parseWithoutRounding(text) as Json;
     return { value, reason: check?.(value) ?? '' };
   } catch (error) {
     return { value: null, reason: `${reasonOf(error)}. Strings must be in double quotes.` };

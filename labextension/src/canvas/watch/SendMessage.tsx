@@ -2,6 +2,7 @@
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../model/entry.js';
+import { parseWithoutRounding } from '../../model/exactJson.js';
 import { nodeLabel } from '../../model/labels.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { afterForms } from '../form/openForms.js';
@@ -139,6 +140,7 @@ export function readMessage(kind: Kind, text: string): JsonObject | string {
     case 'text':
       return { payload: text };
     case 'number': {
+      if (/^-?\d{16,}$/.test(trimmed)) return readJson('JSON', trimmed);
       const number = Number(trimmed);
       return trimmed && Number.isFinite(number) ? { payload: number } : 'Enter a number.';
     }
@@ -154,7 +156,7 @@ export function readMessage(kind: Kind, text: string): JsonObject | string {
 function readJson(kind: 'JSON' | 'message', text: string): JsonObject | string {
   if (!text) return kind === 'message' ? {} : 'Enter valid JSON, such as {"a": 1}.';
   try {
-    const value = JSON.parse(text) as Json;
+    const value = parseWithoutRounding(text) as Json;
     if (kind === 'JSON') return { payload: value };
     return isObject(value) ? value : 'Enter a JSON object, such as {"payload": 1}.';
   } catch (error) {

@@ -2,6 +2,7 @@
 
 import { useState, type JSX } from 'react';
 import { isObject, typedText, type Entry, type Json } from '../../../model/entry.js';
+import { parseWithoutRounding } from '../../../model/exactJson.js';
 import { packageOf } from '../../../model/packages.js';
 import { CodeInput } from '../CodeInput.js';
 import { useForm, type Draft, type FormPart, type PartProps } from '../form.js';
@@ -106,7 +107,7 @@ function fieldsOf(values: Draft): Record<string, Json> {
 function changeOf(entry: Entry, text: string): Draft {
   let data: unknown;
   try {
-    data = JSON.parse(text);
+    data = parseWithoutRounding(text);
   } catch (error) {
     return { [UNREAD]: `Invalid JSON: ${reasonOf(error)}` };
   }

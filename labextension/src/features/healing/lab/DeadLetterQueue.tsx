@@ -2,6 +2,7 @@
 
 import { useCallback, useState, type JSX } from 'react';
 import { isObject } from '../../../model/entry.js';
+import { parseWithoutRounding } from '../../../model/exactJson.js';
 import { momentText } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
 import { Item } from '../../../lab/sidebar/Item.js';
@@ -81,7 +82,7 @@ function Messages({ flow }: { readonly flow: string }): JSX.Element {
 /** Parses an edited message, or returns the error text. */
 function parseMessage(text: string): Fields | string {
   try {
-    const msg: unknown = JSON.parse(text);
+    const msg: unknown = parseWithoutRounding(text);
     return isObject(msg) ? msg : 'A message must be a JSON object, such as {"payload": …}.';
   } catch (error) {
     return `Invalid JSON: ${reasonOf(error)}`;
