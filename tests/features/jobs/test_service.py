@@ -313,11 +313,12 @@ async def test_a_flow_goes_on_where_its_last_try_or_another_run_failed(
 
 
 @pytest.mark.parametrize("way", ["resumes", "repeats"])
-async def test_a_repeated_run_gets_no_parameter_that_the_job_has_gained(schedule, way):
-    job = await schedule.create({"target": "plant.flow.json", "parameters": {"run_for_s": 1}})
+async def test_a_repeated_run_gets_no_parameter_that_the_job_has_gained(schedule, root, way):
+    (root / "plant.flow.json").write_text("[]")
+    job = await schedule.create({"target": "plant.flow.json"})
     first = await schedule.run_now(job.id)
-    await schedule.change(job.id, {"parameters": {"run_for_s": 2, "payload": 3}})
-    assert (await schedule.run_now(job.id, **{way: first.id})).parameters == {"run_for_s": 1}
+    await schedule.change(job.id, {"parameters": {"run_for_s": 2}})
+    assert (await schedule.run_now(job.id, **{way: first.id})).parameters == {}
 
 
 async def test_a_flow_is_told_of_a_failure_and_of_the_recovery(schedule, runner, sent, finished):

@@ -161,7 +161,7 @@ class Notebooks:
         for notebook, (cache, use, names) in list(self._written.items()):
             latest_run, _ = await asyncio.to_thread(cache.latest, notebook)
             is_shared = use.overlaps or latest_run not in ("", step.flow_run)
-            if is_shared and self._written.pop(notebook, None):
+            if is_shared and self._written.pop(notebook, None) is not None:
                 step.warn(
                     f"Another run used {notebook.name} at the same time, and may have overwritten "
                     f"{', '.join(names[:3])}. Use vgd.output(NAME) to give each run its own file."
