@@ -941,6 +941,15 @@ def test_a_notebook_job_that_is_tried_again_says_so(folder, in_process):
         assert ("a.ipynb ran again" in warning_of(folder / "runs/1")) == bool(resume)
 
 
+@pytest.mark.integration
+def test_a_python_kernel_needs_no_port_that_another_process_could_take(folder, monkeypatch):
+    code = "import pathlib; pathlib.Path('used').write_text(get_ipython().kernel.parent.transport)"
+    monkeypatch.setitem(globals(), "STEP", code)
+    write_step(folder, "a")
+    run_real_job(folder / "a.ipynb", folder / "runs/1", "1", None, {})
+    assert (folder / "used").read_text() == "ipc"
+
+
 LONG_ID = str(2**53 + 1)
 
 

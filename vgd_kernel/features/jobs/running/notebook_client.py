@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import json
+import socket
 import sys
 import tempfile
 import threading
@@ -13,6 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
+from jupyter_client.kernelspec import KernelSpecManager
 from jupyter_client.manager import AsyncKernelManager
 from nbclient.exceptions import DeadKernelError
 from papermill.clientwrap import PapermillNotebookClient
@@ -93,6 +95,9 @@ Arrow and Polars open files without an audit event; they and pandas pass paths t
 
 _USED_FILES = "__import__('IPython').display.JSON(list(__import__('sys').vgd_files))"
 
+_MAX_TEMP_PATH = 70
+"""Bytes; a Unix socket's whole path has at most 103 on macOS."""
+
 MERGED_CHARACTERS = 64_000
 """Consecutive prints are merged into outputs of this size; each output costs a dict."""
 
@@ -105,14 +110,35 @@ def _can_encrypt() -> bool:
     return is_offered and hasattr(AsyncKernelManager, "transport_encryption")
 
 
+def _takes_unix_sockets(kernel: str) -> bool:
+    """Return whether a kernel is a local ipykernel, and its sockets' paths would be short enough.
+
+    A TCP port can be taken before the kernel binds it, and ipykernel then hangs if it is IOPub's.
+    """
+    spec = KernelSpecManager().get_kernel_spec(kernel)
+    return (
+        hasattr(socket, "AF_UNIX")
+        and len(tempfile.gettempdirb()) < _MAX_TEMP_PATH
+        and "kernel_provisioner" not in spec.metadata
+        and not {"ipykernel_launcher", "vgd_kernel"}.isdisjoint(spec.argv)
+        and Path(spec.argv[0]).name.startswith("python")
+    )
+
+
 @contextmanager
-def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
+def kernel_options(kernel: str, rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
     """Yield the options of the client that start its kernel, in a sandbox if there are rules."""
-    if rules is None:  # others on this machine could read what goes over its ports
+    if rules is None and not _takes_unix_sockets(kernel):
+        # others on this machine could read what goes over its ports
         encryption = {"transport_encryption": "auto"} if _can_encrypt() else {}
         yield {"config": Config(KernelManager=encryption)}
         return
     with tempfile.TemporaryDirectory(prefix="vgd-kernel-", ignore_cleanup_errors=True) as scratch:
+        sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}
+        config = Config(KernelManager=sockets | {"connection_file": f"{scratch}/kernel.json"})
+        if rules is None:
+            yield {"config": config}
+            return
         file = Path(scratch, "rules.json")
         file.write_text(json.dumps(rules), encoding="utf-8", newline="\n")
 
@@ -124,8 +150,6 @@ def kernel_options(rules: Mapping[str, Any] | None) -> Iterator[dict[str, Any]]:
                     command.append("--Application.log_level=CRITICAL")
                 return [sys.executable, "-P", "-m", _LAUNCHER, str(file), *command]
 
-        sockets = {"transport": "ipc", "ip": f"{scratch}/socket"}
-        config = Config(KernelManager=sockets | {"connection_file": f"{scratch}/kernel.json"})
         yield {"config": config, "kernel_manager_class": Sandboxed}
 
 

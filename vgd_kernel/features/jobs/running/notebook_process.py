@@ -146,7 +146,7 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
         hidden = {k: v for k, v in task["parameters"].items() if v != task["shown"][k]}
         language = papermill_engines.nb_language(None, prepared, language)
         task = {**task, "secret_source": translate_parameters(name, language, hidden)}
-    with kernel_options(task.get("sandbox")) as options:
+    with kernel_options(name, task.get("sandbox")) as options:
         executed = JobEngine.execute_notebook(
             prepared,
             name,
