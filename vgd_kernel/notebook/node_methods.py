@@ -17,7 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import free_position, start_behind
-from vgd_kernel.model.builder.messages import typed_input
+from vgd_kernel.model.builder.messages import exact_parameter, typed_input
 from vgd_kernel.model.builder.names import (
     FLOW_ATTRIBUTES,
     NODE_ATTRIBUTES,
@@ -260,7 +260,7 @@ def _configure_tab(tab: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any])
         )
     rows = {row.get("name"): row for row in tab.entry.get("env") or ()}
     for name, default in kwargs["parameters"].items():
-        value, type = typed_input(default, ("str", "num", "bool", "json", "env"))
+        value, type = typed_input(exact_parameter(default), ("str", "num", "bool", "json", "env"))
         if rows.get(name, {}).get("type") == "cred":
             raise NodeArgumentError(f"{name} is a secret. Change it in the tab's properties.")
         rows[name] = {"name": name, "value": value, "type": type}

@@ -954,13 +954,14 @@ LONG_ID = str(2**53 + 1)
 
 
 @pytest.mark.parametrize(
-    "value", [expr.typed(LONG_ID, "num"), expr.typed("${ID}", "num"), "${ID}", expr.env("ID")]
+    "value",
+    [int(LONG_ID), expr.typed(LONG_ID, "num"), expr.typed("${ID}", "num"), "${ID}", expr.env("ID")],
 )
 def test_a_long_id_from_a_form_reaches_its_notebook(folder, in_process, value):
     write_step(folder, "a")
     flow = Flow("ids")
     flow.notebook("a.ipynb", parameters={"size": value})
-    flow["tab"].configure(parameters={"ID": expr.typed(LONG_ID, "num")})
+    flow["tab"].configure(parameters={"ID": int(LONG_ID)})
     with flow.run() as run:
         assert run.wait(PATIENCE_S)
     assert (folder / "a").read_text() == f"(0, {LONG_ID}, [])"

@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import os
 from pathlib import Path
 from types import SimpleNamespace
 
@@ -237,7 +238,8 @@ async def test_a_later_run_waits_for_a_retry_until_that_is_canceled(
     assert [run.state for run in await finished(again, job, 2)] == ["succeeded", "cancelled"]
 
 
-async def test_only_a_retry_of_an_older_run_gets_a_warning(schedule, runner, clock, finished):
+async def test_only_a_retry_of_an_older_run_gets_a_warning(schedule, runner, root, clock, finished):
+    os.utime(root / "report.ipynb", (0, 0))  # before the time of the test's clock
     job = await schedule.create({**REPORT, "trigger": {"kind": "cron", "cron": "0 6 * * *"}})
     runner.ends.set()
     new = await schedule.run_now(job.id, due_time="2020-01-02T06:00")
@@ -319,6 +321,18 @@ async def test_a_repeated_run_gets_no_parameter_that_the_job_has_gained(schedule
     first = await schedule.run_now(job.id)
     await schedule.change(job.id, {"parameters": {"run_for_s": 2}})
     assert (await schedule.run_now(job.id, **{way: first.id})).parameters == {}
+
+
+async def test_a_retry_names_the_defaults_of_a_file_that_has_changed(schedule, root, clock):
+    tab = {"id": "t", "type": "tab", "env": [{"name": "a"}, {"name": "b"}]}
+    (file := root / "plant.flow.json").write_text(json.dumps([tab]))
+    job = await schedule.create({"target": file.name, "parameters": {"a": "x"}})
+    run = await schedule.run_now(job.id)
+    os.utime(file, (0, clock.now - 1))
+    assert await schedule.retry_warnings(job.id, run=run.id) == []
+    os.utime(file, (0, clock.now + 1))
+    (warning,) = await schedule.retry_warnings(job.id, run=run.id)
+    assert warning.endswith("current defaults apply to: b.")
 
 
 async def test_a_flow_is_told_of_a_failure_and_of_the_recovery(schedule, runner, sent, finished):

@@ -400,7 +400,10 @@ class Schedule:
         else:
             retried = await self.run(id, run)
         warning = overwrite_warning(retried, runs) if retried else ""
-        return [warning] if warning else []
+        warnings = [warning] if warning else []
+        if retried and run:
+            warnings += await asyncio.to_thread(self._validator.default_warnings, job, retried)
+        return warnings
 
     def _due_time(
         self, job: Job, requested: str, values: Mapping[str, Any], origin: JobRun | None

@@ -17,6 +17,7 @@ from vgd_kernel.features.jobs.model import (
     FieldError,
     FileTrigger,
     Job,
+    JobRun,
     Notify,
     NoTrigger,
     OnceTrigger,
@@ -245,6 +246,19 @@ class JobValidator:
             f"{DUE_TIME_VARIABLE}, so every run may compute the same result."
         )
         return [] if is_read else [warning]
+
+    def default_warnings(self, job: Job, run: JobRun) -> list[str]:
+        """Warn if a run took defaults from a file that has been saved since."""
+        try:
+            path = self.path(job.target)
+            is_newer = path.stat().st_mtime > (run.started or run.scheduled)
+            declared = read_parameters(path) if is_newer else None
+        except (OSError, FieldError, TargetError):
+            return []  # the new run reports it
+        passed = {*run.parameters, run.due_parameter, *STARTING}
+        names = ", ".join(name for name in declared or () if name not in passed)
+        text = f"{path.name} has changed since that run. Its current defaults apply to: {names}."
+        return [text] if names else []
 
     def values(
         self, job: Job, arguments: Mapping[str, Any], source: Path | None = None

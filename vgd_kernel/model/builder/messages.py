@@ -646,6 +646,12 @@ def typed_input(value: Any, types: Sequence[str]) -> tuple[Any, str]:
     return jsonata_of(value), "jsonata"
 
 
+def exact_parameter(value: Any) -> Any:
+    """Return a long integer as a typed input. Parameters, unlike other fields, keep its digits."""
+    is_long = isinstance(number := as_number(value), int) and abs(number) > 2**53
+    return expr.typed(str(number), "num") if is_long else value
+
+
 def message_property(path: str) -> Property:
     """Return the property at a path such as ``payload.items[0]``."""
 

@@ -15,7 +15,7 @@ from pydantic import BaseModel
 from pydantic.fields import FieldInfo
 
 from vgd_kernel.model.builder.decompiler import python_value
-from vgd_kernel.model.builder.messages import ANY_TYPE, Property, typed_input
+from vgd_kernel.model.builder.messages import ANY_TYPE, Property, exact_parameter, typed_input
 from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
 from vgd_kernel.model.builder.symbols import (
     NodeArgumentError,
@@ -440,6 +440,8 @@ def _type_choice(value: Any, info: FieldInfo) -> Any:
 
 def _parameter_rows(values: Any) -> list[dict[str, Any]]:
     """Return `typed_rows` in which ``"${NAME}"`` names a variable, as it does in the form."""
+    if isinstance(values, Mapping):
+        values = {name: exact_parameter(value) for name, value in values.items()}
     rows = typed_rows(values)
     for row in rows:
         if row["vt"] == "json" and re.fullmatch(r'"\$\{\w+\}"', row["v"]):

@@ -74,7 +74,11 @@ def _install_runtime(arguments: argparse.Namespace) -> int:
     if arguments.space:
         raise PackageError("The runtime is installed per machine. Run this without --space.")
     folder = str(community_types().installation.ensure_runtime())
-    print(json.dumps({"folder": folder}) if arguments.json else f"Installed in {folder}")
+    print(
+        json.dumps({"folder": folder})
+        if arguments.json
+        else f"The runtime is installed in {folder}"
+    )
     return 0
 
 

@@ -152,7 +152,7 @@ def in_types(
             names = ", ".join(known) or "none"
             raise ParameterError(
                 f"{of} has no parameter {name!r}. Available parameters: {names}. Correct the "
-                "name, or add it to a tab's environment variables: double-click the tab, or call "
+                "name, or add it under Environment in Tab properties (right-click a tab), or call "
                 f'flow["tab"].configure(parameters={{{name!r}: ""}}).',
                 name=name,
             )

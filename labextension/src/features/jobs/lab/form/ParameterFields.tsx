@@ -50,7 +50,8 @@ export function ParameterFields(): JSX.Element {
     return (
       <>
         <p className="vgd-description">
-          To add parameters, double-click the flow’s tab and add environment variables.
+          To add parameters, right-click the flow’s tab, choose Tab properties, and fill in
+          Environment.
         </p>
         {remarks}
       </>
