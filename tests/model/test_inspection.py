@@ -11,6 +11,7 @@ from hypothesis import strategies as st
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.js import inspection
 from vgd_kernel.model.js.inspection import inspect
+from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue
 
 
 @pytest.mark.parametrize(
@@ -58,3 +59,10 @@ def test_everything_of_json_is_shown(value: Any) -> None:
 
 def test_the_examples_of_the_module_hold() -> None:
     assert doctest.testmod(inspection).failed == 0
+
+
+def test_holes_and_errors_are_written_as_in_node():
+    (sparse := ArrayValue()).fill(5, {"0": 1, "3": UNDEFINED})
+    assert inspect(sparse) == "[ 1, <2 empty items>, undefined, <1 empty item> ]"
+    assert inspect(ErrorValue("hot", name="RangeError")) == "[RangeError: hot]"
+    assert inspect(ErrorValue("hot", code="E7")) == "[Error: hot] { code: 'E7' }"

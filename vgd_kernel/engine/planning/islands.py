@@ -179,7 +179,7 @@ def choose_engines(
     copying = [n for n in others if _needs_originals(n) or _copies_buffers(plan, n, islands.hosted)]
     warnings += [_warning(node, text, advice) for node in copying]
     text = (
-        "It runs in Python, which saves its state. Unlike in Node-RED, its messages may pass or "
+        "It runs in Python, which keeps its state. Unlike in Node-RED, its messages may pass or "
         "fall behind others from the same input, or see the context at a later time"
     )
     advice = "If that order matters, do its work in a function node."

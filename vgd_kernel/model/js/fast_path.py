@@ -82,6 +82,7 @@ _SEES_REQUEST = re.compile(
 _ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*\bin\b")
 _SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
 _EMULATED = "it runs in an emulation, where that may give another result"
+_NO_SANDBOX = "that object lacks msg, node and env, and getters become constants in messages"
 _CODES = ("func", "initialize", "finalize")
 _PLAIN = frozenset({"array", "copy", "object", MESSAGE, PART})
 _TYPED = frozenset({"Array", "Buffer", "Date", "match"})
@@ -459,7 +460,7 @@ def _use_of_code(source: str) -> _Use | Difference:
         code = Effects(source)
     except (UnprovenError, RecursionError) as error:
         what = str(error) if isinstance(error, UnprovenError) else "deeply nested code"
-        effect = "that object lacks msg, node and env" if what == "`this`" else _EMULATED
+        effect = _NO_SANDBOX if what == "`this`" else _EMULATED
         return Difference(f"uses {what}", effect)
     stored = frozenset(name for name in code.contents if name.startswith(KEY))
     sent = code.reachable(code.sent | {MESSAGE})

@@ -8,9 +8,10 @@ import datetime
 import math
 import re
 from collections.abc import Mapping, Sequence
+from itertools import groupby
 from typing import Any
 
-from vgd_kernel.model.js.kinds import ArrayValue, BigInt, FunctionValue, ObjectValue
+from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, FunctionValue, ObjectValue
 from vgd_kernel.model.js.values import is_number, number_text, to_iso
 from vgd_kernel.model.message import UNDEFINED
 
@@ -71,7 +72,11 @@ class _Writer:
             return "[Circular *1]"
         inner, name = (*parents, id(value)), ""
         kind = value.kind if isinstance(value, ObjectValue) else ""
-        if kind == "instance":
+        if isinstance(value, ErrorValue):
+            name = (value.stack or f"[{value.text()}]").replace("\n", "\n" + " " * indent) + " "
+            if not (value := value.listed()):
+                return name.rstrip()
+        elif kind == "instance":
             name = "" if value.name in ("", "Object") else f"{value.name} "
         elif kind:
             value = list(value.values()) if value.is_array else value.held
@@ -92,6 +97,7 @@ class _Writer:
             return name + self.join(items, "{}", level, indent, None)
         if is_list:
             items = [self.write(v, level + 1, indent + 2, inner) for v in value[:MAX_ITEMS]]
+            items = _with_holes(items, own) if isinstance(value, ArrayValue) else items
             rest = len(value) - MAX_ITEMS
             if rest > 0:
                 items.append(f"... {rest} more item{'s' if rest > 1 else ''}")
@@ -122,6 +128,15 @@ class _Writer:
                 return f"{braces[0]} {', '.join(items)} {braces[1]}"
         margin = "\n" + " " * indent
         return f"{braces[0]}{margin}  " + f",{margin}  ".join(lines) + margin + braces[1]
+
+
+def _with_holes(items: list[str], properties: Mapping[str, Any]) -> list[str]:
+    """Replace each run of items that an array does not have by its length."""
+    result = []
+    for is_present, run in groupby(range(len(items)), lambda at: str(at) in properties):
+        texts = [items[at] for at in run]
+        result += texts if is_present else [f"<{len(texts)} empty item{'s' * (len(texts) > 1)}>"]
+    return result
 
 
 def _place(item: tuple[str, Any]) -> tuple[bool, int]:

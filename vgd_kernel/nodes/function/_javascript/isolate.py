@@ -26,6 +26,7 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
     VgdError,
 )
+from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.js.libraries import MomentLibrary
 from vgd_kernel.model.python.code_analysis import quoted_paths
@@ -34,7 +35,7 @@ from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted
 from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
-from vgd_kernel.model.telemetry.events import LoggedValue, status_arguments
+from vgd_kernel.model.telemetry.events import LoggedValue, LogLevel, status_arguments
 from vgd_kernel.nodes.function._javascript.analysis import (
     MessageUse,
     Needs,
@@ -571,7 +572,7 @@ class JavaScriptFunction:
                 self._last_error = str(error)
                 self._ctx.error(error, rest[2])
             case "l":
-                self._ctx.log(LoggedValue.of(*rest[1:]), level=rest[0])
+                self._log(*rest)
             case "N":  # warns of an unknown store
                 self._ctx.context("global").keys(store=rest[0])
             case "u":
@@ -591,6 +592,11 @@ class JavaScriptFunction:
                 self._started(rest[0])
             case "k" | "j" | "C":
                 self._links.ask(kind, *rest)
+
+    def _log(self, level: LogLevel, text: str | None, value: Any = None) -> None:
+        """Log what a function passed; a value that JSON cannot express comes without a text."""
+        text = inspect(value, depth=10) if text is None else text
+        self._ctx.log(LoggedValue.of(text, value), level=level)
 
     def _start_timer(self, id: int, delay_ms: float, repeat: bool, may_send: bool) -> None:
         if delay_ms >= 2**31:
