@@ -43,3 +43,22 @@ async def test_a_restart_keeps_options_secrets_and_state(tmp_path, processes, se
         assert psutil.Process(worker.pid).environ()["VGD_ADMIN_TOKEN"] == "secret"
         worker.terminate()
         await until(lambda: worker.poll() == 0)
+
+
+async def test_a_worker_finishes_a_message_in_progress_before_it_exits(
+    tmp_path, processes, secured
+):
+    port = free_port()
+    async with secured(join_port=port, join_address=f"127.0.0.1:{port}", workers=0) as server:
+        service, authority = server.service, server.authority
+        await until(lambda: authority.address)
+        join = f"--join={authority.invite('a', 'worker')}@{authority.address}"
+        worker = processes.start(*VGD, "worker", "--identity=a", join)
+        code = (
+            "import asyncio, signal\nsignal.raise_signal(signal.SIGTERM)\n"
+            f"await asyncio.sleep(0.5)\nopen('{tmp_path}/finished', 'w').close()"
+        )
+        start = node("i", "inject", "n", once=True)
+        await service.put("slow", [TAB, start, node("n", "python", code=code)])
+        await until(lambda: worker.poll() == 0)
+        assert (tmp_path / "finished").exists()

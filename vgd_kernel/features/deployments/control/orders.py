@@ -53,8 +53,8 @@ from vgd_kernel.system.tasks import TaskSet
 SAVE_LIMIT_S = 3.0
 """How long a stopping server waits for the state of its own workers."""
 
-STOP_LIMIT_S = 6.0
-"""How long it then waits for their flows to stop."""
+STOP_LIMIT_S = 8.0
+"""How long it then waits for their flows to finish their messages (2 s) and stop (5 s)."""
 
 FOLLOW_AGAIN_S = 2.0
 """Pause after a state that could not be written."""

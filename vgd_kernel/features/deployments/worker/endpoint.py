@@ -317,7 +317,7 @@ class Endpoint:
                 return await self._host.stop(name, epoch=request.get("epoch"))
             case "stop_all":
                 await drain(self._host)
-                return await self._host.stop_all()
+                return await self._host.stop_all(drain=True)
             case "save":
                 return await self._host.get(name).save()
             case "follow":

@@ -149,7 +149,7 @@ async def serve(
                     address = await _wait_for_stop_or_move(stop, moved)
                     if not address:
                         await drain(host)
-                    await (host.stop_leased() if address else host.stop_all())
+                    await (host.stop_leased() if address else host.stop_all(drain=True))
                     if not address:
                         endpoint.announce_shutdown()
                 finally:
