@@ -56,6 +56,7 @@ class Value:
         step: 1 or -1 if it is one more or less than what it reads.
         is_input: It depends on the message.
         is_live: It has a function or an instance, and so cannot be saved.
+        is_subset: It has only some items of its place.
     """
 
     place: Place = ()
@@ -65,6 +66,7 @@ class Value:
     step: int = 0
     is_input: bool = False
     is_live: bool = False
+    is_subset: bool = False
     function: Tree | None = None
     properties: Mapping[str, Value] = field(default_factory=dict)
 
@@ -369,8 +371,8 @@ class ContextWrites:
             self._wait(is_endless=True)
 
     def _write(self, place: Place, value: Value) -> None:
-        if value.place == place:  # a variable is stored again; its assignments are the writes
-            return
+        if value.place == place and not value.is_subset:
+            return  # a variable is stored again; its assignments are the writes
         if value.is_live:
             self._wait(is_endless=True)
         if value.function is not None:  # any node may call it
@@ -415,7 +417,7 @@ class ContextWrites:
         if name == "filter" and owner.place:  # what follows depends on its test
             self._branches += (Branch(_derived(results).reads),)
         if name in ("filter", "slice", "sort", "toSorted", "values") and owner.place:
-            return owner  # the result has the same items
+            return replace(owner, is_subset=owner.is_subset or name in ("filter", "slice"))
         return _derived([owner, *arguments])
 
     def _access(self, owner: Place, method: str, arguments: Sequence[Value]) -> Value | None:
