@@ -18,11 +18,11 @@ class Exchanges:
         self._folder = folder
         self._stack = stack
 
-    def __call__(self, name="", *, known=True, bounds=None, machine=""):
+    def __call__(self, name="", *, known=True, bounds=None, machine="", **options):
         name = name or f"worker-{len(self.names) + 1}"
         keys = CurveKeys(*zmq.curve_keypair())
         folder = self._folder / (machine or name)
-        exchange = Exchange(keys, "127.0.0.1", self.names.get, folder, bounds=bounds)
+        exchange = Exchange(keys, "127.0.0.1", self.names.get, folder, bounds=bounds, **options)
         if known:
             self.names[keys.public] = name
         self._stack.push_async_callback(exchange.close)

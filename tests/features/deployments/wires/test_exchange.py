@@ -53,6 +53,28 @@ async def test_a_restarted_receiver_skips_nothing_for_a_message_in_transit(excha
     assert new.got == [1, 2]
 
 
+@pytest.mark.parametrize("crashes", [0, 1])
+async def test_a_clean_stop_is_no_crash_even_if_leave_is_lost(
+    exchanges, sink, tmp_path, monkeypatch, crashes
+):
+    file, old, new = tmp_path / "clean-stop", sink(at_once=False), sink(at_once=False)
+    a, b = exchanges(), exchanges(clean_stop_file=file)
+    b.receive("w", old)
+    wire = a.connect("w", [exchanges.peer(b)])
+    wire.send({"payload": 1})
+    await until(lambda: old.got)
+    monkeypatch.setattr(b._socket, "send", lambda frames: None)
+    await b.close()
+    if crashes:
+        file.unlink()
+    successor = exchanges(clean_stop_file=file)
+    successor.receive("w", new)
+    wire.route_to([exchanges.peer(successor)])
+    await until(lambda: new.got)
+    assert wire.lanes[0].outlet.in_flight()[2] == crashes
+    assert not file.exists()
+
+
 async def test_the_values_of_node_red_survive(exchanges, sink):
     a, b = exchanges(), exchanges()
     taken = sink()

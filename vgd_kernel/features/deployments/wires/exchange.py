@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import itertools
 import logging
 import secrets
@@ -84,6 +85,7 @@ class Exchange:
         *,
         bounds: Bounds | None = None,
         port: int = 0,
+        clean_stop_file: Path | None = None,
     ) -> None:
         """Start listening.
 
@@ -93,6 +95,7 @@ class Exchange:
             folder: The folder for wire logs, shared by the workers of one cluster on one machine.
             bounds: The size limits of a wire.
             port: The port that other workers already know; used if it is free.
+            clean_stop_file: Passes an ID to the worker's next process, unless this one crashes.
         """
         import zmq
 
@@ -111,6 +114,12 @@ class Exchange:
         self._open_relay: OpenDetour | None = None
         self._socket = self._listen_at(host, port)
         self._life = secrets.token_hex(8)
+        self._clean_stop_file, self._since_crash = clean_stop_file, self._life
+        if clean_stop_file is not None:
+            with contextlib.suppress(OSError, ValueError):
+                previous = clean_stop_file.read_text("ascii")
+                clean_stop_file.unlink()
+                self._since_crash = previous or self._life
         self._numbers = itertools.count(1)
         # A log outlives the process, and an old message must not answer a new request.
         self._response_names = itertools.count(secrets.randbits(62))
@@ -167,7 +176,7 @@ class Exchange:
             if channel in self._channels.values():
                 self._close_after_s = time.monotonic() + LEAVE_GRACE_S
 
-        life = f"{self._life}/{next(self._numbers)}"
+        life = f"{self._since_crash}:{self._life}/{next(self._numbers)}"
         receiver = Receiver(life, take, reply, self._unpacker, closed)
         self._receivers[channel] = receiver
         for (wire, _), (route, frame) in tuple(self._opened.items()):
@@ -374,6 +383,11 @@ class Exchange:
         for receiver in tuple(self._receivers.values()):
             receiver.close()
         await self.backlogs.close()
+        if self._clean_stop_file is not None:
+            with contextlib.suppress(OSError):  # the senders then rely on Leave
+                await asyncio.to_thread(
+                    self._clean_stop_file.write_bytes, self._since_crash.encode()
+                )
         await asyncio.sleep(max(0.0, self._close_after_s - time.monotonic()))
         for link in tuple(self._links.values()):
             link.close()

@@ -338,7 +338,9 @@ class Outlet:
         """Resend the messages that the receiver has not received."""
         self._state = "open"
         taken = welcome.taken if welcome.life == self._life else 0
-        if self._life not in ("", welcome.life) and self._sent.batches and not self._left:
+        # Leave can get lost, so the part of a life before its colon changes only with a crash
+        is_new = self._life.partition(":")[0] not in ("", welcome.life.partition(":")[0])
+        if is_new and self._sent.batches and not self._left:
             self._suspect(*self.in_flight()[1:])
         self._life, self._left = welcome.life, False
         self._rewind(taken)

@@ -384,7 +384,8 @@ def _open_exchange(options: WorkerOptions, authorize: Authorize) -> Exchange:
         keys = CurveKeys(zmq.curve_public(secret), secret)
     folder = options.wire_logs or Path(tempfile.mkdtemp(prefix="vgd-wires-"))
     port = options.port_of("wires") or (home.address[1] if home else 0)
-    exchange = Exchange(keys, options.host, authorize, folder, port=port)
+    file = None if options.home is None else options.home.folder / "clean-stop"
+    exchange = Exchange(keys, options.host, authorize, folder, port=port, clean_stop_file=file)
     exchange.uplink = options.fixed_pace
     if options.wire_logs is None:
         weakref.finalize(exchange, shutil.rmtree, folder, ignore_errors=True)
