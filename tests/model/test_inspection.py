@@ -11,7 +11,7 @@ from hypothesis import strategies as st
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.js import inspection
 from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue
+from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue, ObjectValue
 
 
 @pytest.mark.parametrize(
@@ -66,3 +66,8 @@ def test_holes_and_errors_are_written_as_in_node():
     assert inspect(sparse) == "[ 1, <2 empty items>, undefined, <1 empty item> ]"
     assert inspect(ErrorValue("hot", name="RangeError")) == "[RangeError: hot]"
     assert inspect(ErrorValue("hot", code="E7")) == "[Error: hot] { code: 'E7' }"
+
+
+def test_an_instance_with_private_state_shows_its_text():
+    (url := ObjectValue("instance", name="URL")).own_text = "http://a/"
+    assert inspect(url) == "URL { 'http://a/' }"

@@ -173,6 +173,7 @@ def test_data_beside_a_timer_stays_without_a_warning(value, chain):
         (True, [change("true") | END, REQUEST, FREE]),
         (9, [TAKE.replace("true", "msg.payload.kwh") + "setInterval(tick, 9)"]),
         (True, [TAKE, REQUEST]),
+        (True, [{"func": "msg.off = flow.get('k')", "finalize": "flow.set('k', true)"}]),
         ([1], [f"flow.get('k').push(1); {SLEEP} flow.set('k', flow.get('k').filter(x => x > 1))"]),
         ("day", [COMPARE, "flow.set('k', msg.payload)", "setInterval(tick, 9)"]),
         (1, ["if (!flow.keys().length) { flow.set('k', 1); setInterval(tick, 9) }"]),

@@ -353,9 +353,16 @@ class _Flow:
                 return [] if values or free is COMPUTED else [lock._replace(free=free)]
         return [lock]
 
+    def _stop_flags(self, id: str) -> list[Write]:
+        """Return the constants that On Stop sets and On Start does not set again."""
+        reset = {write.place for write in self._starts[id].writes if not write.branches}
+        writes = self._examine(self._nodes[id], "finalize").writes
+        flags = (write for write in writes if write.value.constant not in (COMPUTED, None))
+        return [write for write in flags if write.place not in reset]
+
     def _setup_guards(self, id: str) -> list[Write]:
         """Return the writes that keep a node from running its one-time setup again."""
-        guards = []
+        guards = self._stop_flags(id)
         for code in (self._codes[id], self._starts[id]):
             for write in (each for each in code.writes if each.place in _tests(each)):
                 others = (w for w in self.writes if w.place == write.place and w is not write)
@@ -491,7 +498,8 @@ def _may_wait(node: NodePlan) -> bool:
     """Return whether a node is worth parsing the flow's code for."""
     source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
     source += str(node.entry.get("rules", ""))
-    return node.builtin_type in _CALLERS or bool(_WAITS.search(source))
+    sets_at_stop = "set" in str(node.entry.get("finalize"))
+    return node.builtin_type in _CALLERS or sets_at_stop or bool(_WAITS.search(source))
 
 
 def _call_library(name: str, source: str) -> Any:

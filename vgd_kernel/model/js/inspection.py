@@ -78,6 +78,8 @@ class _Writer:
                 return name.rstrip()
         elif kind == "instance":
             name = "" if value.name in ("", "Object") else f"{value.name} "
+            if value.own_text and not (value or value.own_text.startswith("[object ")):
+                return f"{name}{{ {_quote(value.own_text)} }}"  # private state, as in a URL
         elif kind:
             value = list(value.values()) if value.is_array else value.held
             name = f"{kind[0].upper()}{kind[1:]}({len(value)}) "
