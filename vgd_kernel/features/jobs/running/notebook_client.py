@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import socket
 import sys
 import tempfile
 import threading
@@ -36,6 +35,7 @@ from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.system.host import HAS_UNIX_SOCKETS
 
 _LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
 
@@ -117,7 +117,7 @@ def _takes_unix_sockets(kernel: str) -> bool:
     """
     spec = KernelSpecManager().get_kernel_spec(kernel)
     return (
-        hasattr(socket, "AF_UNIX")
+        HAS_UNIX_SOCKETS
         and len(tempfile.gettempdirb()) < _MAX_TEMP_PATH
         and "kernel_provisioner" not in spec.metadata
         and not {"ipykernel_launcher", "vgd_kernel"}.isdisjoint(spec.argv)
