@@ -46,17 +46,7 @@ export function ParameterFields(): JSX.Element {
       {warning}
     </p>
   ));
-  if (own.length === 0 && !isNotebook) {
-    return (
-      <>
-        <p className="vgd-description">
-          To add parameters, right-click the flow’s tab, choose Tab properties, and fill in
-          Environment.
-        </p>
-        {remarks}
-      </>
-    );
-  }
+  if (own.length === 0 && !isNotebook) return <>{remarks}</>;
   const names = new Set(parameters.map(({ name }) => name));
   const values = Object.entries(objectOf(plan['parameters']));
   const declared = values.filter(([name]) => names.has(name));
