@@ -244,17 +244,16 @@ def warn_of_unknown_type(table: Table, name: str, code: str) -> None:
     """Warn if a column was parsed from text, but no value shows which type it should have."""
     if table.frame is None or "parse_" not in code or table.frame[name].count():
         return
-    dtype, used = (
-        table.frame[name].dtype,
-        (x for x in table.frame.columns if table.column(x) in code),
-    )
+    dtype = table.frame[name].dtype
+    used = [x for x in table.frame.columns if table.column(x) in code]
+    has_text = any(x == name or table.kind(x) in ("text", "unknown") for x in used)
     is_declared = any(functions()["has_source_type"](table.frame, x) for x in used)
     if dtype.kind == "f" and "parse_numbers(" in code and is_declared:
         table.warn(
             f'Column "{name}" has no values, so it has floats, but whole numbers would give '
             "integers. For floats every time, multiply by 1.0."
         )
-    elif dtype.kind == "M" and not getattr(dtype, "tz", None):
+    elif dtype.kind == "M" and has_text and not getattr(dtype, "tz", None):
         table.warn(
             f'Column "{name}" has no values, so it has no time zone, but text with UTC offsets '
             'would give it one. If it usually has them, set its zone with "dates and text".'
