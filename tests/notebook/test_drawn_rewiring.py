@@ -246,7 +246,7 @@ def check_random_changes(kernel, seed):
     "seeds",
     [
         range(8),
-        pytest.param(range(8, 200), marks=pytest.mark.long),
+        *(pytest.param(range(at, at + 48), marks=pytest.mark.long) for at in range(8, 200, 48)),
     ],
 )
 def test_a_chain_never_silently_becomes_a_branch(kernel, seeds):
