@@ -138,6 +138,12 @@ def test_a_flag_that_a_logical_assignment_tests_is_named():
     assert "'s.on'" in restore({"s": {"on": True}}, code)[1][0]
 
 
+@pytest.mark.parametrize("number", ["msg.n + 1", "msg.n - 1", "1 + msg.n"])
+def test_a_key_with_a_calculated_number_matches_all_numbers(number):
+    code = (TAKE + TIMER).replace("'k'", f"'pump' + ({number})")
+    assert restore({"pump1": True, "pump2": True, "fan": True}, code)[0] == {"fan": True}
+
+
 def test_a_computed_key_does_not_match_the_keys_of_other_code():
     code = (TAKE + TIMER).replace("'k'", "`${msg.topic}`")
     assert restore({"pump": True, "k": True}, code, change("true"))[0] == {"k": True}

@@ -458,4 +458,8 @@ class ContextWrites:
 
 def _sum(left: Value, sign: str, right: Value) -> Value:
     step = (1 if sign == "+" else -1) if right.constant == 1 else 0
-    return replace(_derived([left, right]), pattern=left.pattern + right.pattern, step=step)
+    has_text = any(
+        each.pattern != "*" and not isinstance(each.constant, int | float) for each in (left, right)
+    )
+    pattern = left.pattern + right.pattern if has_text else "*"
+    return replace(_derived([left, right]), pattern=pattern, step=step)
