@@ -785,6 +785,7 @@ class Run:
             return
         self._stopping = True
         async with self._deployer.lock:
+            await self._starter.hosts.flush()
             await self._stop()
 
     async def _stop(self) -> None:

@@ -413,3 +413,16 @@ async def test_a_function_that_hangs_fails_its_message_and_a_package_has_time_to
         assert '"function (f)" was processing' in flow.messages[0]["error"]["message"]
         assert payloads(await flow.ask("g", False)) == [False]
     assert flow.run.contexts.read("global") == {"closed": True}
+
+
+async def test_a_stop_keeps_the_debug_messages_that_node_js_has_batched(palette):
+    done = palette.folder / "done"
+    body = """setTimeout(() => {
+      for (let n = 0; n < 5; n++) this.send({payload: n});
+      setTimeout(() => require("fs").writeFileSync(msg.payload, ""), 5);
+    }, 300); this.send({payload: "first"})"""
+    palette.add_handler("late", body)
+    async with palette.run([core("late", "late", "out")]) as flow:
+        flow.run.send("late", {"payload": str(done)})
+        await until(done.exists)
+    assert payloads(flow.messages) == ["first", 0, 1, 2, 3, 4]

@@ -42,6 +42,7 @@ from vgd_kernel.model.telemetry.faults import START_LIMIT_S
 
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
 _IDLE_POLL_S = 0.02
+_FLUSH_S = 0.5
 _ANSWER_S = 1.0
 """The minimum time that the host gets to report whether it is idle."""
 
@@ -278,6 +279,12 @@ class Hosts:
                 break
             await asyncio.sleep(0 if is_idle else _IDLE_POLL_S)
         return False
+
+    async def flush(self) -> None:
+        """Receive the debug messages that the host has batched; they precede its answer."""
+        if self._host is not None:
+            with suppress(TimeoutError):
+                await asyncio.wait_for(self._host.is_idle(), _FLUSH_S)
 
     async def close(self) -> None:
         """Stop the host, after the nodes have closed and before contexts are written."""
