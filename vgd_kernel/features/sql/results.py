@@ -255,6 +255,10 @@ def _type_of(column: Any, fetched: str) -> str:
     if kind != "object" or fetched:
         return _type_name(fetched) if kind == "object" else kind
     first = next((cell for cell in column if cell is not None), None)
+    if first is None:
+        from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_declared, to_arrow
+
+        return _type_name(to_arrow(as_declared(column.to_frame())).schema.types[0])
     if type(first) is Decimal:
         return f"decimal(38,{str(first.as_tuple().exponent).lstrip('-')})"
     return _type_name(pyarrow.infer_type([first]))

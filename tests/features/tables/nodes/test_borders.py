@@ -435,6 +435,22 @@ def test_sql_names_exactly_the_columns_whose_type_changes(engine):
         assert log.count(f'"{name}"') == (result[name].type != cells.type), name
 
 
+@pytest.mark.parametrize("cells", [[], [None], [1]])
+def test_sql_names_a_wider_decimal_with_any_number_of_values(cells):
+    node = source(k=pa.array(cells, pa.decimal128(12, 3)))
+    _, log = outcome(node.sql("SELECT * FROM payload", output="dataframe"))
+    assert '"k" (was decimal(12,3))' in log
+
+
+@pytest.mark.parametrize("name", ["in.csv", "in.xlsx"])
+def test_a_header_without_rows_names_the_columns_without_a_type(name):
+    frame = pd.DataFrame(columns=["id", "kg"])
+    (frame.to_csv if name == "in.csv" else frame.to_excel)(name, index=False)
+    table, log = outcome(Flow().read_table(name, types={"kg": float}))
+    assert table["kg"].type == pa.float64()
+    assert 'Without rows, "id" became text' in log
+
+
 def test_sqlite_names_the_types_that_it_cannot_store():
     node = source(id=pa.array([bytes(16)], pa.uuid()), n=pa.array([1], "i4"))
     with node.sql(table="t", file="out.db").flow.run() as run:

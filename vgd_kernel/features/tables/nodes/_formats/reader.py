@@ -275,6 +275,13 @@ def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str
     }
 
 
+def _untyped_columns(reading: Reading, names: list[str], options: Options) -> Iterator[str]:
+    """Yield a note if there is only a header, which gives the columns no types."""
+    is_header = reading.frame.empty and reading.guesses.get("format") in ("csv", "excel")
+    if is_header and (untyped := [name for name in names if not options.types.get(name)]):
+        yield f"Without rows, {listed(untyped)} became text. For other types, set Column types."
+
+
 def joined(parts: list[Part], options: Options) -> Reading:
     """Concatenate the files' tables, keeping the detected settings of the first file.
 
@@ -325,6 +332,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
             raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
     notes = [(source.label, part.notes) for source, part in parts]
     combined.notes = _by_file(notes) if parts[1:] else summarize(notes[0][1])
+    combined.notes += _untyped_columns(combined, names, options)
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += _mixed_notations(parts)
