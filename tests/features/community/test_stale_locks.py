@@ -218,6 +218,23 @@ def test_a_lock_stays_for_a_message_that_is_delivered_again():
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}
 
 
+def test_a_lock_stays_while_a_link_call_has_its_message():
+    caller = TAKE, {"type": "link call", "links": ["n3"]}, {"func": FREE} | END
+    called = {"type": "link in"}, REQUEST, {"type": "link out", "mode": "return"}
+    assert restore({"k": True}, *caller, *called, holding={"n4"})[0] == {"k": True}
+    assert restore({"k": True}, *caller, *called)[0] == {}
+
+
+@pytest.mark.parametrize("take", [[TAKE], [SWITCH, change("true")]])
+@pytest.mark.parametrize("kind", ["http request", "mqtt out", "udp out"])
+def test_a_lock_that_a_reply_releases_is_named_while_it_is_taken(take, kind):
+    chain = *take, {"type": kind} | END, FREE
+    values, [warning] = restore({"k": True}, *chain)
+    assert values == {"k": True}
+    assert "kept these context values: 'k'" in warning
+    assert restore({"k": False}, *chain)[1] == []
+
+
 def test_code_that_is_too_complex_gets_a_warning():
     calls = "".join(f"function f{n}() {{ f{n + 1}(); f{n + 1}() }}" for n in range(25))
     values, [warning] = restore({"k": True}, f"{calls} f0(); {TAKE} {TIMER}")

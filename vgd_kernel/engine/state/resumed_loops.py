@@ -9,8 +9,8 @@ from collections.abc import Collection, Iterator, Mapping
 from typing import NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan
-from vgd_kernel.engine.state.stale_locks import neighbors
-from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in
+from vgd_kernel.engine.state.stale_locks import call_targets, neighbors
+from vgd_kernel.model.distribution.shared_state import texts_in
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.js.fast_path import differences
@@ -79,12 +79,7 @@ def _unwired_paths(
     for id, node in nodes.items():
         entry = node.entry
         if node.builtin_type == "link call":
-            targets = [
-                each
-                for each, other in nodes.items()
-                if other.builtin_type == "link in"
-                and (calls_by_name(entry) or each in (entry.get("links") or ()))
-            ]
+            targets = call_targets(nodes, id)
             yield from ((id, target) for target in targets)
             for each in reachable(targets, receivers.__getitem__):
                 if nodes[each].entry.get("mode") == "return":

@@ -20,7 +20,7 @@ from typing import Any, NamedTuple
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
-from vgd_kernel.model.distribution.shared_state import texts_in
+from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import ExpressionError, VgdError
 from vgd_kernel.model.js.context_writes import (
@@ -42,6 +42,11 @@ _CALLERS = frozenset(
     {"delay", "exec", "file", "file in", "http request", "link call", "tcp request"}
 )
 """The core nodes that wait, and whose messages a restart may drop."""
+
+_REQUESTERS = frozenset(
+    {"http request", "link call", "mqtt out", "tcp out", "udp out", "websocket out"}
+)
+"""The core nodes whose peer may reply through another node, which a stopped flow misses."""
 
 _WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
 _JSONATA_READ = re.compile(r"""\$(flow|global)Context\(\s*['"]([^'"]+)""")
@@ -132,11 +137,16 @@ def release_stale_locks(
 def state_beside_timers(
     contexts: Contexts, nodes: Mapping[str, NodePlan], ids: Iterable[str]
 ) -> Iterator[tuple[str, str]]:
-    """Yield the functions with timers, each with a note on the state restored in or before it.
+    """Yield the nodes with timers or replies, each with a note on the state restored before it.
 
     It reads no syntax, and so also names the locks that `release_stale_locks` cannot see.
     """
-    timed = [id for id in ids if _is_script(nodes[id]) and _words(nodes[id]) & _TIMER_WORDS]
+    timed = [
+        id
+        for id in ids
+        if nodes[id].builtin_type in _REQUESTERS
+        or (_is_script(nodes[id]) and _words(nodes[id]) & _TIMER_WORDS)
+    ]
     senders = neighbors(nodes)[1] if timed else {}
     stores = [store for store in contexts.stores.values() if store.backend is None]
     for id in timed:
@@ -150,10 +160,12 @@ def state_beside_timers(
                 for key in store.last_known.get(scope, ())
                 if scope == own or not words.isdisjoint(re.findall(r"^\w+", str(key)))
             ]
-            if contexts.states.get(node.id):
+            if contexts.states.get(node.id) and (
+                node.builtin_type == "trigger" or _is_script(nodes[id])
+            ):
                 paths.append((own, f"the state of {node.label}"))
         if paths:
-            advice = "If one of them keeps a timer from starting, reset it at start-up."
+            advice = "If one of them waits for a timer or a reply, reset it at start-up."
             yield id, f"{_ENDED}, and restored {_names(paths)}. {advice}"
 
 
@@ -240,6 +252,17 @@ def neighbors(nodes: Mapping[str, NodePlan]) -> tuple[dict[str, list[str]], dict
     return receivers, senders
 
 
+def call_targets(nodes: Mapping[str, NodePlan], id: str) -> list[str]:
+    """Return the *link in* nodes that a *link call* may send to."""
+    entry = nodes[id].entry
+    return [
+        each
+        for each, other in nodes.items()
+        if other.builtin_type == "link in"
+        and (calls_by_name(entry) or each in (entry.get("links") or ()))
+    ]
+
+
 class _Flow:
     """The context writes of all nodes, and the wires between them.
 
@@ -258,10 +281,14 @@ class _Flow:
         self._starts = {id: self._examine(node, "initialize") for id, node in nodes.items()}
         self.writes = [write for code in self._codes.values() for write in code.writes]
         self._receivers, self._senders = neighbors(nodes)
+        callers = {id: list(senders) for id, senders in self._senders.items()}
+        for id in (id for id, node in nodes.items() if node.builtin_type == "link call"):
+            for target in call_targets(nodes, id):
+                callers[target].append(id)
         self._awaiting = {
             sender
             for id in nodes.keys() & holding
-            for sender in reachable([id], self._senders.__getitem__)[1:]
+            for sender in reachable([id], callers.__getitem__)[1:]
         }
         self._resumed = {
             place
@@ -300,8 +327,9 @@ class _Flow:
     def locks_and_suspects(self, id: str) -> tuple[list[Lock], list[Write]]:
         """Return the locks that depend on a node's waits, and all writes that may take one."""
         code, start = self._codes[id], self._starts[id]
+        locks, suspects = list[Lock](), self._setup_guards(id) + self._reply_guards(id)
         if not (code.waits or start.waits):
-            return [], self._setup_guards(id)
+            return locks, suspects
         upstream = reachable(self._senders[id], self._senders.__getitem__)
         downstream = reachable(self._receivers[id], self._receivers.__getitem__)
         tested = {place for each in upstream for place in self._codes[each].reads}
@@ -311,7 +339,6 @@ class _Flow:
         beside = [w for each in wired if each != id for w in self._codes[each].writes]
         others = self._codes.keys() - {id, *downstream}
         markers = [w for each in others for w in self._codes[each].writes if _may_mark(w)]
-        locks, suspects = list[Lock](), self._setup_guards(id)
         for wait in start.waits:
             locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
             before = [write for write in start.writes if wait not in write.after]
@@ -370,6 +397,18 @@ class _Flow:
                 if write.place in code.setups or (is_flag and not any(others)):
                     guards.append(Write(write.place, Value()))
         return guards
+
+    def _reply_guards(self, id: str) -> list[Write]:
+        """Return the tested writes before a request that a node on another path resets."""
+        if self._nodes[id].builtin_type not in _REQUESTERS:
+            return []
+        upstream = reachable([id], self._senders.__getitem__)
+        others = self._codes.keys() - reachable(upstream, self._receivers.__getitem__)
+        resets = {w.place for each in others for w in self._codes[each].writes if _may_mark(w)}
+        takes = (write for each in upstream for write in self._tested_writes(each))
+        return _related(
+            (w for w in takes if w.branches or w.value.constant is not COMPUTED), resets
+        )
 
     def _writes_through_messages(self, senders: Iterable[str], users: Iterable[str]) -> list[Write]:
         """Return the writes that may reach a context value through a message that has it."""
@@ -499,7 +538,8 @@ def _may_wait(node: NodePlan) -> bool:
     source = f"{node.entry.get('func')} {node.entry.get('initialize')}" if _is_script(node) else ""
     source += str(node.entry.get("rules", ""))
     sets_at_stop = "set" in str(node.entry.get("finalize"))
-    return node.builtin_type in _CALLERS or sets_at_stop or bool(_WAITS.search(source))
+    is_core_wait = node.builtin_type in _CALLERS or node.builtin_type in _REQUESTERS
+    return is_core_wait or sets_at_stop or bool(_WAITS.search(source))
 
 
 def _call_library(name: str, source: str) -> Any:
