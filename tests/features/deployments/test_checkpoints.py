@@ -55,8 +55,10 @@ class Deadly(Node):
 
     def start(self, ctx):
         def receive(msg):
-            if msg["payload"] == "poison":
+            if msg["payload"] in ("poison", "venom"):
                 Deadly.on_poison()
+            elif msg["payload"] == "heavy":
+                time.sleep(3.2)
             else:
                 ctx.send(msg)
 
@@ -519,6 +521,41 @@ async def test_a_stored_message_that_kills_its_worker_at_once_is_the_only_dead_l
     ((payload, reason),) = await worker.dead_letters()
     assert payload == "poison"
     assert "crashed 3 times" in reason
+
+
+async def crashes_of_backlog(worker, backlog):
+    """Store messages for a deadly node, restart it until it survives, and count its crashes."""
+    states = []
+    Deadly.on_poison = lambda: states.append(worker.on_disk())
+    await worker.deploy(chain(("slow", {})))
+    await worker.send(*backlog, "last")
+    worker.order = replace(worker.order, flow=chain(("deadly", {})))
+    state = worker.on_disk()
+    for crashes in range(10):
+        await worker.close()
+        states.clear()
+        Sink.got.clear()
+        await worker.restart(crash=True, state=state)
+        await until(lambda: states or "last" in payloads())
+        if not states:
+            return crashes
+        state = states[0]
+    return None
+
+
+@pytest.mark.parametrize(
+    ("backlog", "most"), [([*range(300), "poison"], 3), (["poison", 1, "venom"], 5)]
+)
+async def test_each_deadly_message_of_a_backlog_is_found(worker, backlog, most):
+    assert await crashes_of_backlog(worker, backlog) in range(most + 1)
+    deadly = [payload for payload in backlog if isinstance(payload, str)]
+    assert [payload for payload, _ in await worker.dead_letters()] == deadly
+
+
+async def test_a_replay_that_runs_out_of_time_blames_no_other_message(worker, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.engine.state.acknowledgements.REPLAY_LIMIT_S", 3)
+    await crashes_of_backlog(worker, [1, "heavy", 2, "poison"])
+    assert [payload for payload, _ in await worker.dead_letters()] == ["poison"]
 
 
 @pytest.mark.parametrize(

@@ -16,7 +16,8 @@ cannot be stored leaves a placeholder, so that the next run counts its loss.
 
 A pending message can kill the process before any checkpoint. So after a crash the queue waits until
 the crash counts are stored. If the next crash comes without progress, the messages are delivered
-one at a time, each after a checkpoint that names it, so that the third blames the right one.
+one at a time, each after a checkpoint that names it, so that the third blames the right one. In a
+long backlog, later checkpoints name only a group, which takes one more crash.
 
 Tracking is off until a source calls `enable`, and stays on after a restart from a checkpoint.
 """
@@ -66,6 +67,9 @@ MAX_LOSSES_LOGGED = 20
 
 MAX_CRASHES = 3
 """A message that a node was working on at this many crashes in a row is a dead letter."""
+
+REPLAY_GROUP = 64
+"""Messages that get a checkpoint each after repeated crashes, and the size of the later groups."""
 
 REPLAY_LIMIT_S = 30.0
 """Longest time for which messages are delivered one at a time after repeated crashes."""
@@ -494,34 +498,46 @@ class Custody:
         if restored and self.checkpoint is not None:
             self.accept(lambda: None, lambda: None)
         crashes = max((self._crashes.get((id, _id_of(msg)), 0) for id, msg in pairs), default=0)
-        if crashes and self.save is not None:
+        if any(self._crashes.values()) and self.save is not None:
             self._queue.paused = True
             self._activity.spawn(self._replay(self.save, crashes), owner="custody", source=True)
 
     async def _replay(self, save: Callable[[], Awaitable[bool]], crashes: int) -> None:
         """Resume the queue when another crash would be counted."""
         try:
+            if crashes == MAX_CRASHES - 1:
+                with contextlib.suppress(TimeoutError):
+                    await asyncio.wait_for(self._step_through(save), REPLAY_LIMIT_S)
+                # from now on, a crash may blame the last step's message only if it is still in work
+                in_work = {(id, _id_of(msg)) for id, msg, _ in self._in_flight.values()}
+                self._crashes = {key: n for key, n in self._crashes.items() if key in in_work}
             with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(REPLAY_LIMIT_S):
-                    await (self._step_through(save) if crashes == MAX_CRASHES - 1 else save())
+                await asyncio.wait_for(save(), REPLAY_LIMIT_S)
         finally:
             self._queue.resume()
 
     async def _step_through(self, save: Callable[[], Awaitable[bool]]) -> None:
         """Handle queued messages one at a time, so that a crash identifies its cause."""
-        is_handled = asyncio.Event()
+        is_handled, steps = asyncio.Event(), 0
         self._after_handled(is_handled.set)
-        while (head := self._queue.oldest()) and not is_handled.is_set():
-            for id, msg in self._messages([head]):
-                self._crashes = {(id, _id_of(msg)): MAX_CRASHES - 1}
-                if not await save():
+        while self._queue.oldest() and not is_handled.is_set():
+            is_single = steps < REPLAY_GROUP
+            if self._suspect_oldest(crashes_left=1 if is_single else 2):
+                if (is_single or steps % REPLAY_GROUP == 0) and not await save():
                     return
+                steps += 1
             begun = self._activity.begun
             self._queue.step()
             if tasks := self._activity.working_since(begun):
                 await asyncio.wait(tasks)
-            self._crashes = {}
+            self._suspect_oldest(crashes_left=2)  # for checkpoints that others begin
             await asyncio.sleep(0)
+
+    def _suspect_oldest(self, crashes_left: int) -> bool:
+        """Make the queue's oldest entry the only suspect; return whether it is a message."""
+        messages = self._messages(filter(None, [self._queue.oldest()]))
+        self._crashes = {(id, _id_of(msg)): MAX_CRASHES - crashes_left for id, msg in messages}
+        return bool(self._crashes)
 
     def stop(self) -> None:
         """Park queued messages, and any sent later, for the final checkpoint."""
