@@ -62,7 +62,7 @@ _CONVERSION = (
     r"| {0} (as |[: ]*)(date|time|timestamp|text|varchar) (?!with )| from {0} \)| {0} \||\| {0} "
 )
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
-_CLOCK = re.compile(r":\d\d[.\d]*\s*(Z|UTC|[-+]\d[\d:]*)?$")
+_CLOCK = re.compile(r":\d\d[.\d]*\s*(?i:[AP]M\b\s*)?([A-Za-z][-+:/\w]*|[-+]\d[\d:]*)?$")
 _OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
 _OWN_TIME = rf"{_OWN_DAY}|(as|::) timestamp\b|\btime ?zone\b"
 _CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
@@ -275,7 +275,7 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
         yield "drops nanoseconds. Round the times first, or store them as text"
     clock = dialect in ("duckdb", "postgresql") and TEMPORAL.match(type) and _CLOCK.search(cell)
     has_zone = "WITH TIME ZONE" in type or "TZ" in type
-    if clock and has_zone and re.search("[1-9]", clock[1] or ""):
+    if clock and has_zone and not re.fullmatch("(?i)(Z|UTC|GMT)?[-+0:]*", clock[1] or ""):
         yield _DROPS_ZONE
     elif clock and clock[1] and not has_zone:
         yield _NO_ZONE if type != "DATE" else _NO_ZONE_OF_DAY

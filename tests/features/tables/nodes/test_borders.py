@@ -510,3 +510,40 @@ def test_is_not_true_names_its_equivalent():
         outcome(source(ok=[True]).filter_rows("ok is not true"))
     result, _ = outcome(source(ok=[True, False, None]).filter_rows("ok != true"))
     assert result["ok"].to_pylist() == [False, None]
+
+
+@pytest.mark.parametrize("test", ["d <= '2024-01-31'", "d in ('2024-01-31')", "iso < d"])
+@pytest.mark.parametrize(
+    ("cells", "warns"),
+    [
+        (["TBA", "TBA", "31.01.2024"], True),
+        (["TBA", "TBA", "2024-01-31 10:00"], True),
+        (["2024-01-31 10:00 CET"], True),
+        (["TBA", "TBA", "2024-01-31"], False),
+    ],
+)
+def test_dates_that_are_compared_as_text_warn_however_few(is_streamed, cells, warns, test):
+    _, log = outcome(source(d=cells, iso=["2024-01-01"] * len(cells)).add_column("x", test))
+    assert log.count('"d" is ordered as text') == warns
+
+
+@pytest.mark.parametrize("item", ["2024-01-31", "2024-01-31T10:00:00"])
+@pytest.mark.parametrize("day", ["{}.01.2024 10:00", "2024-01-{} 10:00"])
+def test_in_finds_the_text_dates_that_are_equal(is_streamed, day, item):
+    node = source(d=[day.format(31), day.format(30), "TBA", None])
+    table, _ = outcome(node.add_column("x", f"d in ('{item}', 'TBA')"))
+    assert table["x"].to_pylist() == [True, False, True, False]
+
+
+def test_an_append_sees_the_date_format_beside_a_word():
+    Path("old.csv").write_text("n,d\n1,20.03.2024\n2,TBA\n")
+    node = source(n=[3], d=[datetime.date(2024, 3, 21)]).write_table("old.csv", append=True)
+    assert "another date format" in outcome(node)[1]
+
+
+@pytest.mark.parametrize("zone", ["CET", "Asia/Shanghai", ""])
+def test_a_database_names_the_zone_that_it_drops(zone):
+    for cell in (pd.Timestamp("2024-03-13 10:00"), f"2024-03-14 15:30:00 {zone}".strip()):
+        with source(t=[cell]).sql(engine="duckdb", file="t.duckdb", table="a").flow.run() as run:
+            assert run.wait(60)
+    assert any("drops the time zone" in line.text for line in run.logs()) == bool(zone)

@@ -432,18 +432,22 @@ def text_order_warning(name: str) -> str:
     )
 
 
-def warn_of_unclear_dates(table: Table, name: str) -> None:
+def warn_of_unclear_dates(table: Table, name: str, *, is_compared: bool = False) -> None:
     """Warn if a column is ordered as text, although it has dates."""
     column = None if table.frame is None else table.frame[name]
     if (
         column is not None
-        and looks_like_dates(column)
-        and functions()["order_kind"](column) == "text"
+        and functions()["matching_share"](column, unclear_date(is_compared=is_compared))
+        and functions()["order_kind"](column, is_compared) == "text"
     ):
-        table.warn(
-            f'Column "{name}" is ordered as text, because its dates are not in ISO format or do '
-            'not show which part is the day. Convert it with "dates and text".'
-        )
+        table.warn(unclear_dates_warning(name))
+
+
+def unclear_dates_warning(name: str) -> str:
+    return (
+        f'Column "{name}" is ordered as text, because its dates are not in ISO format, do not show '
+        'which part is the day, or fill less than half of it. Convert it with "dates and text".'
+    )
 
 
 _MONTH = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"
@@ -455,9 +459,10 @@ DATE_TEXT = (
 """Dates and months in other notations than ISO, such as 01/02/24, 11/2027 or 30-NOV-2027."""
 
 
-def looks_like_dates(column: pd.Series[Any]) -> bool:
-    """Return whether at least half of the strings are `DATE_TEXT`."""
-    return bool(functions()["matching_share"](column, f"(?:{DATE_TEXT})") >= 0.5)
+def unclear_date(*, is_compared: bool) -> str:
+    """Return the pattern of dates that text order gets wrong; ISO times miss only their own day."""
+    iso_time = r"|\d{4}-\d\d-\d\d[ T]\d.*"
+    return f"(?:{DATE_TEXT}{iso_time * is_compared})"
 
 
 def warn_of_merging(table: Table, name: str, code: str) -> None:

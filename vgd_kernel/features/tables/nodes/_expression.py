@@ -457,7 +457,7 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
     is_by_value = _may_compare_by_value(sign, left, right)
     for column in filter(None, (left.column, right.column)) if is_by_value else ():
-        warn_of_unclear_dates(scope.table, column)
+        warn_of_unclear_dates(scope.table, column, is_compared=True)
     numerals = [
         x.column for x in (left, right) if is_by_value and x.column and scope.holds_numbers(x)
     ]
@@ -618,6 +618,10 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         code = scope.series(subject).within()
         if filled and all(type(item.constant) is datetime.date for item in filled):
             code += ".dt.normalize()"
+        dates = [item.code for item in filled if _may_compare_by_value("==", value, item)]
+        if dates and value.column:
+            warn_of_unclear_dates(scope.table, value.column, is_compared=True)
+            code = f"as_listed_dates({code}, [{', '.join(dates)}])"
         items_code = f"[{', '.join(item.code for item in filled)}]"
         frame = scope.table.frame
         dtype = frame[value.column].dtype.name if value.column and frame is not None else ""

@@ -14,7 +14,7 @@ import pandas as pd
 import pyarrow as pa
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
-from vgd_kernel.features.tables.nodes._columns import declared_order, order_warnings
+from vgd_kernel.features.tables.nodes._columns import declared_order, order_warnings, unclear_date
 from vgd_kernel.features.tables.nodes._formats.dates import align_zones, wall_clock
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -30,6 +30,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     with_string_types,
 )
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
+from vgd_kernel.features.tables.nodes._helpers.notation import matching_share
 from vgd_kernel.features.tables.nodes._table import kind_of
 
 _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
@@ -173,14 +174,15 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) 
     warnings = [
         f"Column {quoted(name)} {difference}."
         for (name, column), rule in zip(frame.items(), reading.rules.values(), strict=True)
-        if column.count() and (difference := _other_notation(kind_of(column), rule, decimal))
+        if column.count()
+        if (difference := _other_notation(kind_of(column), reading.frame[name], rule, decimal))
     ]
     if guesses["footerRows"] != "0":
         warnings.append("The rows were appended below a total or a note. Remove it from the file.")
     return warnings
 
 
-def _other_notation(kind: str, rule: Rule, decimal: str) -> str:
+def _other_notation(kind: str, stored: Any, rule: Rule, decimal: str) -> str:
     """Return how the new cells of a column may be written differently from the file's."""
     if kind == "number" and rule.doubt == "decimal":
         return (
@@ -190,6 +192,10 @@ def _other_notation(kind: str, rule: Rule, decimal: str) -> str:
     advice = "To match the file, convert the column to text first"
     if kind == "number" and rule.unit:
         return f'has "{rule.unit}" in the file, but plain numbers in the new rows. {advice}'
-    if kind == "date" and (rule.order or rule.doubt == "dateOrder"):
+    if kind == "date" and (
+        rule.order
+        or rule.doubt == "dateOrder"
+        or matching_share(stored, unclear_date(is_compared=False))
+    ):
         return f"has another date format in the file than in the new rows, which use ISO. {advice}"
     return ""

@@ -88,6 +88,17 @@ def compare_text(left: Any, sign: str, right: Any) -> Any:
     return apply_operator(left, sign, right).fillna(sign == "!=").astype(bool)
 
 
+def as_listed_dates(values: Any, dates: list[str]) -> Any:
+    """Replace each string that `compare_text` finds equal to one of some dates with that date."""
+    if order_kind(values, is_compared=True) != "date":
+        return values
+    days = time_values(values, "date").dt.strftime("%Y-%m-%d")
+    listed = values.astype("string").mask(days.isin(dates), days)
+    for time in (each for each in dates if ":" in each):
+        listed = listed.mask(compare_text(values, "==", time), time)
+    return listed
+
+
 def expect_text(values: Any, numeric: bool) -> Any:
     """Return a text column, after checking that it still holds numbers, or still does not."""
     if values.count() and is_numeric_text(values) != numeric:
@@ -225,6 +236,7 @@ def plain_values(values: Any) -> Any:
 
 
 __all__ = (
+    "as_listed_dates",
     "base_letters",
     "comparable_text",
     "compare_text",

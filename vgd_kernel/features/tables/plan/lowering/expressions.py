@@ -143,8 +143,9 @@ class Translator:
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
-                name = self.value(left).name
-                self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
+                for side in (left, right) if isinstance(right, ast.Subscript) else (left,):
+                    name = self.value(side).name
+                    self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("make_dates"), parts):
@@ -157,8 +158,11 @@ class Translator:
                 return self.term(column)
             case ast.Call(ast.Name("integer_divisor"), [column]) if Term(value).dtype.kind == "i":
                 return self.term(column)
-            case ast.Call(ast.Name("expect_text"), [column]):
-                self.checks.append(holds_words(value.name, is_ordered=False))
+            case ast.Call(ast.Name("expect_text" | "as_listed_dates" as name), [column, *_]):
+                is_compared = name != "expect_text"
+                self.checks.append(
+                    holds_words(value.name, is_ordered=False, is_compared=is_compared)
+                )
                 self.is_row_wise = False
                 return self.term(column)
             case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):

@@ -8,10 +8,10 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import (
-    DATE_TEXT,
     INTEGER_TEXT,
-    looks_like_dates,
     text_order_warning,
+    unclear_date,
+    unclear_dates_warning,
 )
 from vgd_kernel.features.tables.nodes._helpers.notation import UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
@@ -47,11 +47,12 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
-        is_date = pl.col(name).str.contains(rf"^\s*(?:{DATE_TEXT})")
+        is_date = pl.col(name).str.contains(rf"^\s*{unclear_date(is_compared=is_compared)}\s*$")
         is_integer = pl.col(name).str.contains(f"^{INTEGER_TEXT}$")
         lengths = pl.when(is_integer).then(pl.col(name).str.len_bytes())
         return table.select(
             rows=(may_be_number(pl.col(name)) | is_date).sum(),
+            dates=is_date.sum(),
             filled=is_filled.sum(),
             spread=(lengths.max() - lengths.min()).fill_null(0),
         )
@@ -60,10 +61,15 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
         if may_be_values:
             values = evidence.fetch(column)[name]
-            kind = "date" if looks_like_dates(values) else order_kind(values, is_compared)
+            kind = order_kind(values, is_compared)
             if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
-        return [text_order_warning(name)] if is_ordered and evidence.counts["spread"] else []
+        warnings = []
+        if (is_ordered or is_compared) and evidence.counts["dates"]:
+            warnings.append(unclear_dates_warning(name))
+        if is_ordered and evidence.counts["spread"]:
+            warnings.append(text_order_warning(name))
+        return warnings
 
     return Check(measure, judge)
 
