@@ -531,7 +531,8 @@ def test_files_that_sql_reads_are_checked(tmp_path, sql, type, cell, effect):
     table, path = pd.DataFrame({"id": [1, 2], "seen": [None, cell]}), tmp_path / "Visits"
     table.to_csv(f"{path}.csv", index=False)
     table.to_json(f"{path}.jsonl", orient="records", lines=True)
-    table.assign(seen=pd.to_datetime(table["seen"])).to_parquet(f"{path}.parquet")
+    times = pd.to_datetime(table["seen"]).dt.as_unit("us")  # pandas 2 gives nanoseconds
+    table.assign(seen=times).to_parquet(f"{path}.parquet")
     flow = Flow()
     flow.inject(payload={"path": f"{path}.csv"}, once=True).sql(
         query=sql.replace("@", str(path)),

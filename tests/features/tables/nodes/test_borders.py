@@ -547,3 +547,10 @@ def test_a_database_names_the_zone_that_it_drops(zone):
         with source(t=[cell]).sql(engine="duckdb", file="t.duckdb", table="a").flow.run() as run:
             assert run.wait(60)
     assert any("drops the time zone" in line.text for line in run.logs()) == bool(zone)
+
+
+@pytest.mark.parametrize("suffix", ["csv", "db", "feather", "json", "parquet", "xlsx"])
+def test_uuids_are_written_in_every_format(is_streamed, suffix):
+    node = source(id=pa.array([b"\xab" * 16, None], pa.uuid()), n=[1, 2]).filter_rows("n < 2")
+    [cell] = outcome(node, f"out.{suffix}")[0]["id"].to_pylist()
+    assert str(cell).replace("-", "") == "ab" * 16

@@ -146,6 +146,8 @@ def _plain_dates(texts: Any, *, is_forced: bool) -> tuple[Any, Rule] | None:
     others = others.filter(pc.not_equal(pc.match_substring(others, "."), "." in first))
     formats = [_format_of(each, "dmy") for each in (first, *others[:1].to_pylist())]
     for unit in ("us", "ns"):
+        if unit == "ns" and not "1678" < pc.min(texts).as_py() <= pc.max(texts).as_py() < "2262":
+            break  # Arrow 18 would wrap around
         with contextlib.suppress(pa.ArrowInvalid):
             dates = texts.cast(pa.timestamp(unit, zone))
             with contextlib.suppress(pa.ArrowInvalid):  # unless it has nanoseconds

@@ -231,12 +231,14 @@ def _refuse_far_times(frame: pd.DataFrame) -> None:
     """Raise `TableError` if a time zone moves an open end, such as 9999-12-31, out of range."""
     for name, column in frame.select_dtypes("datetimetz").items():
         try:
-            column.min(), column.max()
-        except (OverflowError, ValueError, NotImplementedError):
+            is_far = column.min().year < 1 or column.max().year > 9999
+        except (OverflowError, ValueError, NotImplementedError):  # since pandas 3
+            is_far = True
+        if is_far:
             raise TableError(
                 f"Column {quoted(name)} has local times outside the years 1 to 9999. Keep it in "
                 "UTC, or write Parquet."
-            ) from None
+            )
 
 
 def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
@@ -279,6 +281,8 @@ def change_notes(frame: pd.DataFrame, format: Format, *, is_query: bool = False)
         if "/" in (zone := str(getattr(dtype, "tz", ""))):
             yield f"Column {quoted(name)} is written without the name of its time zone, {zone}."
     for name, column in plain(frame).items() if format in ("csv", "parquet", "feather") else ():
+        if "arrow.uuid" in column.dtype.name:  # pandas 2 cannot infer its kind
+            continue
         kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
         if format == "csv":
             is_text = kind in ("string", "mixed", "mixed-integer")

@@ -448,6 +448,13 @@ def _storage_type(kind: Any) -> Any:
     return getattr(kind, "storage_type", kind)
 
 
+def uuid_array(cells: Any, kind: Any) -> Any:
+    """Return Python objects in an Arrow type with UUIDs, for which Arrow takes only bytes."""
+    import pyarrow as pa
+
+    return pa.array(map(_with_uuid_bytes, cells), _storage_type(kind)).cast(kind)
+
+
 def as_declared(frame: Any, *sources: Any) -> Any:
     """Undo `as_objects`, of a table or its sources, where the values still fit exactly."""
     notes = [text for each in sources or [frame] if (text := each.attrs.get(ARROW_TYPES))]
@@ -468,9 +475,8 @@ def as_declared(frame: Any, *sources: Any) -> Any:
             elif field.type == pa.date32() and pd.api.types.infer_dtype(cells) == "string":
                 days = np.array([_INFINITE_DAYS.get(cell, cell) for cell in cells], "M8[D]")
                 array = pa.array(days.astype("int32"), mask=np.isnat(days)).view(field.type)
-            elif "extension<arrow.uuid>" in str(field.type):  # Arrow takes only bytes for these
-                array = pa.array(map(_with_uuid_bytes, cells), _storage_type(field.type))
-                array = array.cast(field.type)
+            elif "extension<arrow.uuid>" in str(field.type):
+                array = uuid_array(cells, field.type)
             else:
                 array = _with_list_nans(pa.array(cells, field.type), marks=False)
         except (pa.ArrowException, TypeError, ValueError, OverflowError):

@@ -18,6 +18,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     note_zeros,
     stored_nans,
     to_arrow,
+    uuid_array,
     zero_notes,
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
@@ -138,6 +139,9 @@ def _made_up(dtype: Any, has_gap: bool) -> pd.Series[Any]:
 
 
 def _column(values: Any, dtype: Any, has_gap: bool) -> pd.Series[Any]:
+    if "arrow.uuid" in dtype.name:  # Arrow 18 takes only bytes for these, and cannot set a cell
+        values = [*values[:-1], None] if has_gap else values
+        return pd.Series(pd.arrays.ArrowExtensionArray(uuid_array(values, dtype.pyarrow_dtype)))
     column: pd.Series[Any] = pd.Series(values, dtype=dtype)
     if has_gap:
         column.iloc[-1] = None

@@ -143,7 +143,7 @@ class Translator:
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
-                for side in (left, right) if isinstance(right, ast.Subscript) else (left,):
+                for side in (left, right) if hasattr(self.value(right), "name") else (left,):
                     name = self.value(side).name
                     self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
                 self.is_row_wise = False
