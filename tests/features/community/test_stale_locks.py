@@ -235,6 +235,12 @@ def test_a_lock_that_a_reply_releases_is_named_while_it_is_taken(take, kind):
     assert restore({"k": False}, *chain)[1] == []
 
 
+def test_a_lock_beside_a_request_is_named_if_a_reply_computes_it():
+    source, reply = {"type": "inject", "wires": [["n1", "n2"]]}, "flow.set('k', msg.payload > 0)"
+    chain = source, {"func": TAKE} | END, {"type": "mqtt out"} | END, reply
+    assert "kept these context values: 'k'" in restore({"k": True}, *chain)[1][0]
+
+
 def test_code_that_is_too_complex_gets_a_warning():
     calls = "".join(f"function f{n}() {{ f{n + 1}(); f{n + 1}() }}" for n in range(25))
     values, [warning] = restore({"k": True}, f"{calls} f0(); {TAKE} {TIMER}")

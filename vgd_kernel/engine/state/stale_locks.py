@@ -399,13 +399,13 @@ class _Flow:
         return guards
 
     def _reply_guards(self, id: str) -> list[Write]:
-        """Return the tested writes before a request that a node on another path resets."""
+        """Return the tested writes around a request that a node on another path may reset."""
         if self._nodes[id].builtin_type not in _REQUESTERS:
             return []
         upstream = reachable([id], self._senders.__getitem__)
-        others = self._codes.keys() - reachable(upstream, self._receivers.__getitem__)
-        resets = {w.place for each in others for w in self._codes[each].writes if _may_mark(w)}
-        takes = (write for each in upstream for write in self._tested_writes(each))
+        wired = reachable(upstream, self._receivers.__getitem__)
+        resets = {w.place for each in self._codes.keys() - wired for w in self._codes[each].writes}
+        takes = (write for each in wired for write in self._tested_writes(each))
         return _related(
             (w for w in takes if w.branches or w.value.constant is not COMPUTED), resets
         )

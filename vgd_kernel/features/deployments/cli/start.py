@@ -24,7 +24,7 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--clear-context", action="extend", nargs="*", metavar="KEY",
         help="delete these keys, or all, from every context and restart the deployment's nodes; "
-        "ID/KEY deletes only that of one tab or node",
+        "ID/KEY deletes only that of one tab or node. A stopped deployment first starts with them",
     )  # fmt: skip
 
 
