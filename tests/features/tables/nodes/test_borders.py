@@ -554,3 +554,9 @@ def test_uuids_are_written_in_every_format(is_streamed, suffix):
     node = source(id=pa.array([b"\xab" * 16, None], pa.uuid()), n=[1, 2]).filter_rows("n < 2")
     [cell] = outcome(node, f"out.{suffix}")[0]["id"].to_pylist()
     assert str(cell).replace("-", "") == "ab" * 16
+
+
+def test_an_append_accepts_a_header_with_other_spacing():
+    Path("old.csv").write_text("n,net kg\n1,2\n")
+    outcome(source(n=[3], **{"net  kg": [4]}).write_table("old.csv", append=True))
+    assert Path("old.csv").read_text() == "n,net kg\n1,2\n3,4\n"

@@ -173,9 +173,9 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) 
     write_text(text, path, guesses["encoding"])
     warnings = [
         f"Column {quoted(name)} {difference}."
-        for (name, column), rule in zip(frame.items(), reading.rules.values(), strict=True)
+        for (name, column), (stored, rule) in zip(frame.items(), reading.rules.items(), strict=True)
         if column.count()
-        if (difference := _other_notation(kind_of(column), reading.frame[name], rule, decimal))
+        if (difference := _other_notation(kind_of(column), reading.frame[stored], rule, decimal))
     ]
     if guesses["footerRows"] != "0":
         warnings.append("The rows were appended below a total or a note. Remove it from the file.")
