@@ -43,6 +43,7 @@ DROPS_NESTED_ZONE = (
     "another day. Convert them to text first, or give them a column of their own."
 )
 
+_PARSE = 'Convert it first with "dates and text".'
 _CONVERT = 'Store it as TEXT, or convert it with "clean table".'
 
 
@@ -95,6 +96,7 @@ class Incoming(NamedTuple):
             for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
                 if cell is not None and changes(cell):
                     advice = WIDEN if effect == "round" and own != "BIGINT" else _CONVERT
+                    advice = _PARSE if effect == "misread" else advice
                     raise SqlError(
                         f'Column "{name}" is stored as {type}, which would {effect} "{cell}". '
                         + (_KEEP_TIME if changes is _has_time_of_day else advice)

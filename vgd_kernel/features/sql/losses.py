@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import ChainMap
 from collections.abc import Iterator, Mapping
+from contextlib import suppress
 from datetime import date, datetime
 from decimal import Decimal
 from itertools import islice
@@ -15,7 +16,12 @@ from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_ta
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
-from vgd_kernel.features.tables.stored_times import time_conflict
+from vgd_kernel.features.tables.stored_times import (
+    DATES_AS_TEXT,
+    LOCAL_DATE,
+    has_local_dates,
+    time_conflict,
+)
 
 CHECKED_ROWS = 20_000
 
@@ -103,6 +109,8 @@ def losses(
             continue
         if database.dialect == "sqlite" and TEMPORAL.match(type) and not database.table:
             yield from _time_conflicts(name, columns.get(name, ()), type)
+        if TEXT.match(type) and _has_local_dates(columns.get(name, ())):
+            yield DATES_AS_TEXT.format(quoted(name))
         if TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ())):
             zones = {str(time.tzinfo) for each in columns.values() for time in _zoned(each)}
             effect = _OTHER_ZONE if name in bound or len(zones) > 1 else ""
@@ -134,6 +142,17 @@ def losses(
             effect = _MERGES if any(map(_is_code, _cells(columns.get(name, ()), type))) else ""
         if effect:
             yield f'Column "{name}" is stored as {type}, which {effect}.'
+
+
+def _has_local_dates(column: Any) -> bool:
+    if not isinstance(column, list | tuple):
+        import pyarrow as pa
+        import pyarrow.compute as pc
+
+        with suppress(pa.ArrowException, OverflowError, TypeError):  # nested, or of several types
+            texts = pa.table([column], ["cell"])["cell"].cast(pa.large_string())
+            return bool(pc.any(pc.match_substring_regex(texts, LOCAL_DATE.pattern)).as_py())
+    return has_local_dates(column)
 
 
 def _time_conflicts(name: str, column: Any, type: str) -> list[str]:
@@ -263,7 +282,7 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
     if dialect == "postgresql" and type != "INTERVAL" and re.match(r"-?[1-9]\d* day", cell):
         yield "wraps durations at 24 hours. Store them as INTERVAL"
     if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
-        yield 'may misread dates such as 03/04/26. Convert them first with "clean table"'
+        yield 'may misread dates such as 03/04/26. Convert them first with "dates and text"'
     default = 0 if dialect == "mysql" else _DIGITS.get(type, 6)
     digits = int(match[1]) if (match := re.search(r"\((\d)\)", type)) else default
     if type == "DATE":

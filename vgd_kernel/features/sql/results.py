@@ -28,7 +28,7 @@ NOTICES = (WIDER_TYPES, ZONE_NAMES)
 """The starts of texts that are passed with the warnings, but logged as information."""
 
 _UNCOMPARED = re.compile(
-    r"int64|double|null|timestamp|duration\[[un]s|.*(string|binary|interval|<.*:)"
+    r"int64|double|null|timestamp(?!\[m?s)|duration\[[un]s|.*(string|binary|interval|<.*:)"
 )
 """Arrow types that every engine keeps, or whose changes have their own warnings."""
 
@@ -175,6 +175,10 @@ class Fetched:
             if not sources or any(map(_UNCOMPARED.match, sources)) or f'"{name}"' in warned:
                 continue
             column = shaped[at if database.output == "arrow" else name]
+            if unit := re.match(r"timestamp(\[m?s)", sources[0]):
+                if unit[1] not in str(column.dtype if hasattr(column, "dtype") else column.type):
+                    names.append(f'"{name}" (was {sources[0]})')
+                continue
             kind, sources = _type_of(column, fetched), list(map(_type_name, sources))
             if kind not in ("null", *sources):
                 names.append(f'"{name}" (was {sources[0]})')

@@ -17,6 +17,16 @@ TIME_TYPE = re.compile(r"(?i)DATE|TIMESTAMP")
 OTHER_DATE = re.compile(
     r"\s*(?:\d\d?([-./ ])(?:\d\d?|[A-Za-z]{3,9})\1(?:\d\d){1,2}|\d{4}([./])\d\d?\2\d\d?)(?![.\d])"
 )
+LOCAL_DATE = re.compile(  # also valid in Arrow
+    r"^\s*(?:[0-3]?\d[-./ ](?:[0-3]?\d|[JFMASOND][A-Za-z]{2,8})[-./ ](?:19|20)\d\d"
+    r"|[0-3]?\d/[0-3]?\d/\d\d|[0-3]\d\.[01]\d\.\d\d|\d\d?-[JFMASOND][A-Za-z]{2}-\d\d"
+    r"|(?:19|20)\d\d(?:/\d\d?/\d\d?|\.\d\d\.\d\d)|[JFMASOND][a-z]{2,8} \d\d?, \d{4})"
+    r"(?:\s*$|,? \d\d?:)"
+)
+DATES_AS_TEXT = (
+    "Column {} stores dates that are not in ISO format as text, so SQL sorts and compares them "
+    'wrongly, and formats may mix. Convert them first with "dates and text".'
+)
 OTHER_FORMAT = (
     "Column {} has another date format in the file than in the new rows, which use ISO. To match "
     "the file, convert the column to text first."
@@ -59,13 +69,17 @@ def time_format(cell: Any) -> str:
     return other[1] or other[2] * 2 if (other := OTHER_DATE.match(cell)) else ""
 
 
+def has_local_dates(cells: Any) -> bool:
+    return any(isinstance(cell, str) and LOCAL_DATE.match(cell) for cell in cells)
+
+
 def time_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
     """Return a warning if a cell does not suit a column with this type and this earlier value."""
     own, usual = time_format(cell), time_format(stored)
     if own != "iso" and isinstance(cell, str) and cell.strip() and TIME_TYPE.match(type):
         return (
             f"Column {name} is stored as {type}, but SQLite keeps text such as 03/04/2024 as it "
-            'is, and does not treat it as a date. Convert it first with "clean table".'
+            'is, and does not treat it as a date. Convert it first with "dates and text".'
         )
     is_mixed = bool(own and usual) and own != usual
     if own == usual == "iso":

@@ -496,7 +496,8 @@ def test_sqlite_warns_of_mixed_time_formats(way, type, cells, count, expected, t
     ],
 )
 def test_sqlite_warns_of_mixed_dates_in_a_text_column(way, cells, warns, tmp_path):
-    assert len(sqlite_warnings(tmp_path / "a.db", way, "TEXT", cells, 1)) == warns
+    warnings = sqlite_warnings(tmp_path / "a.db", way, "TEXT", cells, 1)
+    assert len(warnings) == warns + cells[-1].endswith("2024")  # a local date has its own
 
 
 def test_an_append_warns_of_times_in_a_date_column(tmp_path):
@@ -646,3 +647,21 @@ def test_a_map_comes_back_from_postgresql(stack, url):
     desk = Desk(stack, engine="server", credentials={"url": url})
     frame = desk.rows("SELECT * FROM payload", pa.table({"m": maps}), output="dataframe")
     assert to_arrow(frame)["m"].combine_chunks() == maps
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("cell", ["13/04/2024", "2024-04-13"])
+def test_sqlite_warns_of_the_first_local_date_in_a_text_column(way, cell, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", way, "TEXT", [cell], 1)
+    assert ["not in ISO format" in text for text in warnings] == [True] * ("/" in cell)
+
+
+@pytest.mark.parametrize("make", [pd.DataFrame, pl.DataFrame, pa.Table.from_pylist, list])
+@pytest.mark.parametrize("count", [0, 25_000])
+def test_a_local_date_in_a_text_column_is_found_in_any_row(make, count):
+    dates = ["20.03.2024", "4/14/24 9:30", "31-Jan-2024", "2024/03/04", "March 4, 2024"]
+    for cell in [*dates, "1.2.10", "10.11.12.13", "12-34-56", "2024-03-14 09:30"]:
+        table = make([{"v": "2024-03-14"}] * count + [{"v": cell}])
+        database = Database(engine="duckdb", table="t")
+        warnings = list(losses(Arguments(table, table), "", database, {"t": {"v": "VARCHAR"}}))
+        assert len(warnings) == (cell in dates), cell

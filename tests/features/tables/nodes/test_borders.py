@@ -560,3 +560,17 @@ def test_an_append_accepts_a_header_with_other_spacing():
     Path("old.csv").write_text("n,net kg\n1,2\n")
     outcome(source(n=[3], **{"net  kg": [4]}).write_table("old.csv", append=True))
     assert Path("old.csv").read_text() == "n,net kg\n1,2\n3,4\n"
+
+
+@pytest.mark.parametrize("zone", [None, "Europe/Berlin"])
+@pytest.mark.parametrize("engine", ["duckdb", "sqlite"])
+def test_a_query_keeps_the_unit_of_times_or_names_the_column(engine, zone):
+    kind = pa.timestamp("ms", zone)
+    parquet.write_table(pa.table({"t": pa.array([1], kind)}), "in.parquet")
+    query = (
+        Flow()
+        .read_table("in.parquet")
+        .sql("SELECT * FROM payload", engine=engine, output="dataframe")
+    )
+    table, log = outcome(query)
+    assert (table["t"].type.unit != "ms") == ('"t" (was timestamp[ms' in log)

@@ -22,7 +22,9 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
 from vgd_kernel.features.tables.stored_times import (
+    DATES_AS_TEXT,
     fits_float,
+    has_local_dates,
     with_checked_times,
     with_stored_time_format,
 )
@@ -214,6 +216,8 @@ def write_rows(
                     f'Column "{own}" is stored as DATE, but the new rows keep their time of day, '
                     'so they equal no day. Set its type to day in "read table".'
                 )
+            if stored == "TEXT" and has_local_dates(frame[own].tolist()):
+                notes.append(DATES_AS_TEXT.format(sql_name(own)))
             if stored == "TEXT" and contents[own] == "decimal":
                 notes.append(
                     f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
