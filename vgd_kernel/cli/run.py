@@ -88,6 +88,7 @@ def run(arguments: argparse.Namespace) -> int:
     # the run itself logs the warnings about its engines
     _print_problems(each for each in problems if each not in skipped and each.code != "engine")
     printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
+    printer.shows_notes = arguments.state is not None
     asyncio.run(_run(document, injections, skipped, printer, arguments))
     return 1 if printer.failed else 0
 
@@ -127,10 +128,11 @@ class Printer:
     Attributes:
         failed: The run has failed, or a message was taken by no node or could not be written
             without loss.
+        shows_notes: Also print the info lines of the run itself, such as what it has restored.
     """
 
     def __init__(self, *, as_json: bool, numbers: Numbers = "null") -> None:
-        self.failed = False
+        self.failed = self.shows_notes = False
         self._as_json = as_json
         self._numbers = numbers
         self._repeats: dict[str, int] = {}
@@ -143,6 +145,8 @@ class Printer:
             line = f"vgd: {event.level}:{where} {redact(event.text)}"
             if event.level == "error" or not self._is_repeated(line):
                 say(line, error=True)
+        elif isinstance(event, LogRecord) and self.shows_notes and not event.node:
+            say(f"vgd: {event.level}: {redact(event.text)}", error=True)
 
     def _is_repeated(self, warning: str) -> bool:
         if warning in self._repeats:

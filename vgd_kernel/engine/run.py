@@ -105,7 +105,6 @@ class Run:
         meter: Reads the counters for monitoring.
         document: The running document, which must not be modified.
         on_deployed: Called with each document that `deploy` has applied.
-        on_closed: Called when all nodes have closed, before the state is saved.
         on_halt: Called once when the run begins to stop, while its nodes still run.
     """
 
@@ -126,7 +125,6 @@ class Run:
         self._folder = FolderUse(options.folder, self._warn)
         self.document, self.registry = document, registry
         self._has_started = self._has_started_steps = False
-        self.on_closed: list[Callable[[], object]] = []
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
         self._stopping = self._has_run = False
@@ -798,8 +796,6 @@ class Run:
         await self._starter.hosts.close()
         self._watch.close()
         self._components.activity.settle()
-        for call in self.on_closed:
-            call()
         await self._persist()
         self._stopped.set()
 

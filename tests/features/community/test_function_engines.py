@@ -31,7 +31,6 @@ from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.contexts.sqlite_store import SqliteStore
-from vgd_kernel.services.inspection.run_requests import context_questions
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 
@@ -95,27 +94,40 @@ async def test_without_nodejs_the_function_runs_with_a_warning(make_palette):
 
 
 @pytest.mark.asyncio
-async def test_clearing_a_key_repairs_a_map_that_was_saved_as_an_object(make_palette):
-    saved = {"version": 2, "contexts": {"memory": {"t": {"seen": {"0": 0}, "total": 7}}}}
-    async with make_palette().run([FUNCTION], snapshot=saved) as flow:
+async def test_a_live_frame_has_the_reason_for_the_engine(make_palette):
+    async with make_palette().run([FUNCTION]) as flow:
         assert LiveFrames(flow.run, ValueCache()).next_frame()["engines"]["f"]["reason"]
-        assert "is not a function" in (await flow.ask("f"))[0]["error"]["message"]
-        clear = context_questions(lambda: flow.run, ValueCache())["context.clear"]
-        assert clear(["seen", "f/total", "global/total"]) == ["seen"]
-        assert (await flow.ask("f", topic="a"))[0]["payload"] == [1, 7, "a"]
-        assert clear(["t/total"]) == ["total"]
 
 
 @pytest.mark.asyncio
-@pytest.mark.parametrize("flow_object", ["flow", "this.flow"])
-async def test_a_cleared_key_stays_cleared_until_the_stop(make_palette, tmp_path, flow_object):
-    code = f"msg.payload = !!flow.get('on'); {flow_object}.set('on', true); return msg"
+@pytest.mark.parametrize("target", ["{}", "[]"])
+async def test_a_proxy_is_left_out_of_the_saved_context(make_palette, tmp_path, caplog, target):
+    proxy = f"new Proxy({target}, {{get: (all, key) => all[key] ?? 7}})"
+    code = f"flow.set('limits', flow.get('limits') ?? {proxy}); return {{n: flow.get('limits').x}}"
     for _ in range(2):
         saved = FilePersister(tmp_path / "state")
         async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
-            assert (await flow.ask("f"))[0]["payload"] is False
-            context_questions(lambda: flow.run, ValueCache())["context.clear"](["on"])
-            await flow.ask("f")
+            assert (await flow.ask("f"))[0]["n"] == 7
+    assert "'limits'" in caplog.text
+
+
+@pytest.mark.asyncio
+async def test_a_switch_sees_inherited_properties_of_a_functions_object(make_palette):
+    rule = {"property": "payload.constructor", "rules": [{"t": "nnull"}], "wires": [["out"]]}
+    function = FUNCTION | {"func": "return {payload: {}}", "wires": [["s"]]}
+    async with make_palette().run([function, {"id": "s", "type": "switch", **rule}]) as flow:
+        assert len(await flow.ask("f")) == 1
+
+
+def test_a_run_with_a_state_file_names_all_that_it_restores(tmp_path, capsys):
+    function = FUNCTION | {"func": "flow.set('busy', true); return msg", "z": "t"}
+    filter = {"id": "out", "type": "rbe", "name": "changes", "z": "t"}
+    entries = [{"id": "t", "type": "tab", "label": "Pumps"}, function, filter]
+    (path := tmp_path / "a.json").write_text(json.dumps(entries))
+    for is_restored in (False, True):
+        main(["run", str(path), "--inject", "f=1", "--until-idle", "--state", str(tmp_path)])
+        line = """Restored in "Pumps": "changes" (node), 'busy'."""
+        assert (line in capsys.readouterr().err) == is_restored
 
 
 @pytest.mark.asyncio

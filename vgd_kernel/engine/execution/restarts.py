@@ -1,16 +1,23 @@
 """Reconciles restored contexts and held messages with the timers that a restart has ended."""
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.planning.islands import Islands
 from vgd_kernel.engine.state import resumed_loops as loops
+from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.engine.state.stale_locks import neighbors, release_stale_locks, state_beside_timers
+from vgd_kernel.engine.state.stale_locks import listed_names, neighbors, release_stale_locks
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.js.fast_path import may_keep_objects
 
+_STATEFUL = frozenset({"batch", "delay", "join", "rbe", "sort", "split", "switch", "trigger"})
+_REPAIR = (
+    "If restored state blocks the flow, `vgd start NAME --clear-context KEY` deletes a key, and a "
+    "Full deploy resets the nodes. With a state file, delete that."
+)
 _COPIES = (
     "Its messages waited over a restart, so their objects are now copies, not those in the "
     "context. Look them up there by ID."
@@ -21,12 +28,29 @@ def release_locks(components: RunComponents, restarted: Iterable[str]) -> None:
     """Release the locks in contexts that the ended timers and calls of some nodes held."""
     nodes, holding = components.plan.nodes, components.contexts.nodes_with_messages()
     ids = [id for id in restarted if id in nodes]
-    warnings = list(release_stale_locks(components.contexts, nodes, ids, holding))
-    for id, text in warnings:
+    for id, text in release_stale_locks(components.contexts, nodes, ids, holding):
         components.reports.log(components.nodes.get(id), "warn", text)
-    others = sorted(set(ids).difference(dict(warnings)))
-    for id, text in state_beside_timers(components.contexts, nodes, others):
-        components.reports.log(components.nodes.get(id), "info", text)
+    if ids:
+        _list_restored_state(components, {GLOBAL, *(nodes[id].container for id in ids)})
+
+
+def _list_restored_state(components: RunComponents, tabs: Collection[str]) -> None:
+    """Name all that Node-RED would have lost, because no analysis finds every lock."""
+    contexts, names = components.contexts, defaultdict[str, set[str]](set)
+    for store in (each for each in contexts.stores.values() if each.backend is None):
+        for scope, values in store.last_known.items():
+            names[scope.rpartition(":")[2]].update(map(repr, values))
+    for id, node in components.plan.nodes.items():
+        has_state = id in contexts.logs or contexts.states.get(id)
+        if node.builtin_type in _STATEFUL and has_state:
+            names[node.container].add(f"{contexts.describe(id)} (node)")
+    lines = [
+        f"Restored in {contexts.describe(tab) or 'the flow'}: {listed_names(own)}."
+        for tab, own in names.items()
+        if own and tab in tabs
+    ]
+    for line in [*lines, _REPAIR] if lines else ():
+        components.reports.log(None, "info", line)
 
 
 def resume_loops(components: RunComponents, islands: Islands) -> list[RunningNode]:

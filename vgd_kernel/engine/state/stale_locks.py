@@ -50,7 +50,6 @@ _REQUESTERS = frozenset(
 
 _WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
 _JSONATA_READ = re.compile(r"""\$(flow|global)Context\(\s*['"]([^'"]+)""")
-_TIMER_WORDS = frozenset({"await", "setInterval", "setTimeout", "then"})
 _ENDED = "The restart ended anything that it had started"
 _MAX_NAMES = 20
 
@@ -134,45 +133,6 @@ def release_stale_locks(
             yield id, f"{text}: {_names(kept)}. {advice}"
 
 
-def state_beside_timers(
-    contexts: Contexts, nodes: Mapping[str, NodePlan], ids: Iterable[str]
-) -> Iterator[tuple[str, str]]:
-    """Yield the nodes with timers or replies, each with a note on the state restored before it.
-
-    It reads no syntax, and so also names the locks that `release_stale_locks` cannot see.
-    """
-    timed = [
-        id
-        for id in ids
-        if nodes[id].builtin_type in _REQUESTERS
-        or (_is_script(nodes[id]) and _words(nodes[id]) & _TIMER_WORDS)
-    ]
-    senders = neighbors(nodes)[1] if timed else {}
-    stores = [store for store in contexts.stores.values() if store.backend is None]
-    for id in timed:
-        paths = []
-        for node in map(nodes.__getitem__, reachable([id], senders.__getitem__)):
-            own, words = contexts.node_scope(node.id, node.container), _words(node)
-            paths += [
-                (scope, key)
-                for store in stores
-                for scope in (own, node.container, GLOBAL)
-                for key in store.last_known.get(scope, ())
-                if scope == own or not words.isdisjoint(re.findall(r"^\w+", str(key)))
-            ]
-            if contexts.states.get(node.id) and (
-                node.builtin_type == "trigger" or _is_script(nodes[id])
-            ):
-                paths.append((own, f"the state of {node.label}"))
-        if paths:
-            advice = "If one of them waits for a timer or a reply, reset it at start-up."
-            yield id, f"{_ENDED}, and restored {_names(paths)}. {advice}"
-
-
-def _words(node: NodePlan) -> set[str]:
-    return {word for _, text in texts_in(node.entry) for word in re.findall(r"\w+", text)}
-
-
 def _may_be_taken(write: Write, value: Any, released: Iterable[Lock]) -> bool:
     """Return whether a value may come from a write, unless it is a free lock or contains one."""
     for lock in (each for each in released if each.take.place[: len(write.place)] == write.place):
@@ -184,9 +144,12 @@ def _may_be_taken(write: Write, value: Any, released: Iterable[Lock]) -> bool:
 
 
 def _names(paths: Iterable[Sequence[Any]]) -> str:
-    names = sorted({".".join(map(str, path[1:])) for path in paths})
+    return listed_names({repr(".".join(map(str, path[1:]))) for path in paths})
+
+
+def listed_names(names: Collection[str]) -> str:
     more = f" and {len(names) - _MAX_NAMES:,} more" if len(names) > _MAX_NAMES else ""
-    return ", ".join(map(repr, names[:_MAX_NAMES])) + more
+    return ", ".join(sorted(names)[:_MAX_NAMES]) + more
 
 
 def _entries(value: Any) -> Iterable[Sequence[Any]]:

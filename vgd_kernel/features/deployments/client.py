@@ -266,6 +266,11 @@ class DeploymentCalls(BaseClient):
         """Request that a deployment start."""
         return self._call("POST", url_path("deployments", name, "start"))
 
+    def clear_context(self, name: str, *keys: str) -> Json:
+        """Restart a deployment without some context keys, or without any."""
+        path = url_path("deployments", name, "clear-context")
+        return self._call("POST", path, json={"keys": list(keys)})
+
     def stop(self, name: str) -> Json:
         """Request that a deployment stop."""
         return self._call("POST", url_path("deployments", name, "stop"))

@@ -273,6 +273,37 @@ paths:
         "200": {$ref: "#/components/responses/Deployment"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /deployments/{name}/clear-context:
+    parameters:
+      - {$ref: "#/components/parameters/name"}
+    post:
+      summary: Stop a deployment, delete context keys in all its replicas, and start it.
+      operationId: clearDeploymentContext
+      x-permission: deployments:run
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [keys]
+              additionalProperties: false
+              properties:
+                keys: {type: array, items: {type: string}, description: KEY or ID/KEY; all keys if empty.}
+      responses:
+        "200":
+          description: The deleted keys.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [deleted, warnings]
+                properties:
+                  deleted: {type: array, items: {type: string}}
+                  warnings: {type: array, items: {type: string}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
   /deployments/{name}/stop:
     parameters:
       - {$ref: "#/components/parameters/name"}

@@ -81,6 +81,9 @@ _SEES_REQUEST = re.compile(
 )
 _ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*\bin\b")
 _SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
+_INHERITED = re.compile(
+    r"""[.'"](?:constructor|hasOwnProperty|toString|valueOf|__proto__)\b(?!\()"""
+)
 _EMULATED = "it runs in an emulation, where that may give another result"
 _NO_SANDBOX = "that object lacks msg, node and env, and getters become constants in messages"
 _CODES = ("func", "initialize", "finalize")
@@ -262,7 +265,9 @@ def _sharing_of(places: Objects) -> Difference:
 def _is_exact(entry: Entry) -> bool:
     kind = entry["type"]
     is_expression = any(text in _EXPRESSIONS for _, text in _inexact_texts(entry))
-    return kind == "inject" or (kind in _EXACT and not is_expression and not _sets_index(entry))
+    is_inherited = any(_INHERITED.search(text) for _, text in texts_in(entry))
+    is_plain = not (is_expression or is_inherited or _sets_index(entry))
+    return kind == "inject" or (kind in _EXACT and is_plain)
 
 
 def _inexact_texts(entry: Entry) -> Iterable[tuple[str, str]]:

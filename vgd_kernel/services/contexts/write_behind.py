@@ -104,7 +104,8 @@ class WriteBehind(Generic[KeyT]):
             try:
                 batch[key] = self._encode(key)
             except ValueError as error:
-                logger.error("%s: %s was not written: %s", self._what, key, error)
+                name = f"{key[-1]!r} of {key[-2]}" if isinstance(key, tuple) else key
+                logger.error("%s: %s was not written: %s", self._what, name, error)
             if time.perf_counter() - begun_s > LONGEST_TURN_S:
                 await asyncio.sleep(0)
                 begun_s = time.perf_counter()

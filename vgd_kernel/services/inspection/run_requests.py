@@ -7,16 +7,14 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.execution.shared_state import Offer
-from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
+from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.model.values.preview import preview
@@ -153,22 +151,6 @@ def _raise_known_cause(faults: Sequence[Fault], node: str, *, has_port: bool) ->
         raise FlowError(f"The flow serves no pages. {summarize(failed)}")
 
 
-_STOP_AFTER_CLEAR_S = 60.0
-"""A later stop does not belong to the command that cleared the keys."""
-
-
-def _clear(contexts: Contexts, keys: list[str]) -> list[str]:
-    deleted = set()
-    for store in contexts.stores.values():
-        for scope in tuple(store.last_known):
-            names = {key.removeprefix(f"{scope.partition(':')[0]}/") for key in keys}
-            for key in [key for key in store.keys(scope) if key in names or not keys]:
-                store.claim(scope, key)
-                store.put(scope, key, UNDEFINED)
-                deleted.add(str(key))
-    return sorted(deleted)
-
-
 def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str, Ask]:
     """Return handlers of requests for contexts; ``run`` raises `FlowError` without a run."""
 
@@ -201,18 +183,7 @@ def context_questions(run: Callable[[], Run], values: ValueCache) -> Mapping[str
         run().contexts.delete(scope, path, store)
         return read(scope, store)
 
-    def clear(keys: list[str]) -> list[str]:
-        """Delete these keys, or else all, and return the deleted ones.
-
-        ``ID/KEY`` names a key of one tab, one node or ``global``; a plain key is in any scope.
-        The caller stops the run next, which deletes what its nodes have set again meanwhile.
-        """
-        contexts, until_s = run().contexts, time.monotonic() + _STOP_AFTER_CLEAR_S
-        run().on_closed.append(lambda: time.monotonic() < until_s and _clear(contexts, keys))
-        return _clear(contexts, keys)
-
     return {
-        "context.clear": clear,
         "context.list": ReadOnly(listed),
         "context.read": ReadOnly(read),
         "context.set": write,

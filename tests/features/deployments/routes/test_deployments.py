@@ -1,6 +1,9 @@
 """Deployments, revisions, messages, logs and status over REST."""
 
+import pytest
 from waiting import until_value
+
+from vgd_kernel.equipment import runtime_services
 
 NAME = "/deployments/{name}"
 
@@ -33,6 +36,40 @@ async def test_a_flow_is_deployed_looked_at_stopped_started_and_removed(call, ec
 
     await call("DELETE", NAME, name="plant", expect=204)
     await call("GET", NAME, name="plant", expect=404)
+
+
+@pytest.mark.parametrize("is_stopped", [False, True])
+@pytest.mark.parametrize(
+    ("keys", "counts", "unknown"),
+    [([], [1, 1], 0), (["a", "global/b", "f/b"], [1, 2], 2), (["t/b"], [2, 1], 0)],
+)
+async def test_clearing_context_keys_starts_each_replica_once_without_them(
+    call, keeper, is_stopped, keys, counts, unknown
+):
+    keeper.services.update(runtime_services())
+    code = "".join(f"flow.set('{key}', (flow.get('{key}') || 0) + 1);" for key in "ab")
+    code += "node.send({payload: [flow.get('a'), flow.get('b')]})"
+    flow = [
+        {"id": "t", "type": "tab"},
+        {"id": "out", "z": "t", "type": "debug"},
+        {"id": "f", "z": "t", "type": "function", "initialize": code, "wires": [["out"]]},
+    ]
+
+    async def values(count):
+        seen, query = [], {"after": 0, "wait_s": 5}
+        while len(seen) < count:
+            page = await call("GET", NAME + "/messages", name="plant", query=query)
+            seen += [message["value"] for message in page["messages"]]
+            query["after"] = page["next"]
+        return seen
+
+    await deploy(call, flow, placement={"replicas": 2})
+    await values(2)
+    if is_stopped:
+        await call("POST", NAME + "/stop", name="plant")
+    cleared = await call("POST", NAME + "/clear-context", name="plant", body={"keys": keys})
+    assert (len(cleared["deleted"]), len(cleared["warnings"])) == (counts.count(1), unknown)
+    assert await values(4) == [[1, 1], [1, 1], counts, counts]
 
 
 async def test_messages_go_in_and_come_out_in_order(call, echo):

@@ -8,7 +8,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout import explain_timeout, print_deployment
-from vgd_kernel.model.telemetry.faults import START_LIMIT_S, shown
+from vgd_kernel.model.telemetry.faults import shown
 
 NAME = "start"
 HELP = "restart a stopped deployment from its last revision"
@@ -24,26 +24,20 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--clear-context", action="extend", nargs="*", metavar="KEY",
         help="delete these keys, or all, from every context and restart the deployment's nodes; "
-        "ID/KEY deletes only that of one tab or node. A stopped deployment first starts with them",
+        "ID/KEY deletes only that of one tab or node",
     )  # fmt: skip
 
 
 def run(arguments: argparse.Namespace) -> int:
     """Start the deployment, wait, and print its status. Return 1 if it is failed or degraded."""
     with server() as client:
-        client.start(arguments.name)
-        if arguments.clear_context is not None:
-            client.settle(arguments.name, timeout_s=max(arguments.wait, START_LIMIT_S))
-            keys = client.ask(
-                arguments.name, "", "context.clear", {"keys": arguments.clear_context}
-            )
-            say(f"Deleted from the context: {', '.join(keys) or 'nothing'}", error=True)
-            for key in arguments.clear_context:
-                if key not in keys and key.partition("/")[2] not in keys:
-                    say(f"No context has the key {key}.", error=True)
-            client.stop(arguments.name)  # On Start code runs again, and timers end
-            client.settle(arguments.name, timeout_s=START_LIMIT_S)
+        if arguments.clear_context is None:
             client.start(arguments.name)
+        else:
+            cleared = client.clear_context(arguments.name, *arguments.clear_context)
+            keys = ", ".join(cleared["deleted"]) or "nothing"
+            for line in (f"Deleted from the context: {keys}", *cleared["warnings"]):
+                say(line, error=True)
         deployment = client.settle(arguments.name, timeout_s=arguments.wait)
     print_deployment(deployment, ("name", "revision", "state", "reason"), as_json=arguments.json)
     if arguments.wait > 0:

@@ -19,8 +19,10 @@ from vgd_kernel.features.deployments.device_values import Changes
 from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.replicas import partition_of
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
+from vgd_kernel.features.deployments.saved_contexts import restart_without
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
+from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.distribution.placement import Placement
@@ -50,6 +52,12 @@ class ScaleBody(Body):
 
     replicas: int
     partition: str = MAIN
+
+
+class ClearContextBody(Body):
+    """The context keys to delete; all if empty."""
+
+    keys: list[str]
 
 
 class RollbackBody(Body):
@@ -143,6 +151,15 @@ class StartHandler(VGDHandler):
         """Set a deployment's desired state to running."""
         platform = await self.platform()
         self.answer(await platform[Deployments].set_desired(name, running=True))
+
+
+class ClearContextHandler(VGDHandler):
+    @allowed("deployments:run", share="deployment")
+    async def post(self, name: str) -> None:
+        """Restart a deployment without some of its context keys."""
+        keys, platform = self.body(ClearContextBody).keys, await self.platform()
+        states = platform.store[StateTable]
+        self.answer(await restart_without(platform[Deployments], states, name, keys))
 
 
 class StopHandler(VGDHandler):
@@ -280,6 +297,7 @@ ROUTES = [
     ("/deployments/{name}", DeploymentHandler),
     ("/deployments/{name}/nodes", NodesHandler),
     ("/deployments/{name}/start", StartHandler),
+    ("/deployments/{name}/clear-context", ClearContextHandler),
     ("/deployments/{name}/stop", StopHandler),
     ("/deployments/{name}/scale", ScaleHandler),
     ("/deployments/{name}/rollback", RollbackHandler),

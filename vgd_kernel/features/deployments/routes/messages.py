@@ -69,9 +69,7 @@ class QuestionsHandler(VGDHandler):
         body = self.body(QuestionBody)
         is_marked = wants_marked_numbers(self)
         deployments = (await self.platform())[Deployments]
-        if not body.node and body.question.startswith(
-            ("calls.", "graph.", "person.", "context.clear")
-        ):
+        if not body.node and body.question.startswith(("calls.", "graph.", "person.")):
             value = await deployments.ask(name, body.question, body.args)
         else:
             node = await deployments.node_id(name, body.node)

@@ -59,8 +59,9 @@ const staysWhole = value =>
   types.isWeakMap(value) ||
   types.isWeakSet(value);
 
-/** Whether an object is of a built-in type that Python can store, but has another prototype. */
+/** Whether an object has a type that Python can store, but is a proxy or has another prototype. */
 function isSubclassed(value, prototype) {
+  if (types.isProxy(value)) return typeof value === 'object';
   if (nativePrototypes.has(prototype)) return false;
   const isBuiltIn = value instanceof Error || BUILT_IN.some(test => test(value));
   if (!isBuiltIn) return false;
@@ -169,7 +170,8 @@ class Packer extends Writer {
     if (this.seen.has(value)) return this.form(AGAIN).number(this.seen.get(value));
     if (depth > MAX_DEPTH) throw tooMuch('is nested too deeply', `${MAX_DEPTH} levels`);
     this.seen.set(value, this.seen.size);
-    if (types.isDate(value) || Buffer.isBuffer(value)) return this.instance(value, depth);
+    const isProxy = types.isProxy(value) && !Array.isArray(value);
+    if (isProxy || isDate(value) || Buffer.isBuffer(value)) return this.instance(value, depth);
     this.form(SUBCLASS, this.lend(value), String(value.constructor?.name ?? ''));
     if (!Array.isArray(value)) return this.special(value, depth);
     return this.form(ARRAY, value.length).properties(value, depth);
