@@ -97,6 +97,7 @@ class Watched:
             self.statuses[event.node] = event.text
         elif isinstance(event, LogRecord):
             notes = ("runs in Node-RED's runtime.", "moves back from Node-RED's runtime")
+            notes += ("Restored in ", "If restored state blocks")
             is_note = event.level == "info" and any(each in event.text for each in notes)
             (self.engine_notes if is_note else self.log).append(event.text)
         self._changed.set()

@@ -389,7 +389,7 @@ async def test_a_lock_that_no_analysis_finds_is_still_logged(make_palette, tmp_p
     for count in (0, 1):
         async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
             await flow.ask("f")
-        assert sum(line.startswith("Restored") and "'k'" in line for line in flow.log) == count
+        assert flow.engine_notes.count("""Restored in "T": 'k'.""") == count
 
 
 def wired(id, type, *receivers, **fields):

@@ -7,7 +7,6 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.planning.islands import Islands
 from vgd_kernel.engine.state import resumed_loops as loops
-from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.engine.state.stale_locks import listed_names, neighbors, release_stale_locks
 from vgd_kernel.model.document.wiring import reachable
@@ -30,11 +29,9 @@ def release_locks(components: RunComponents, restarted: Iterable[str]) -> None:
     ids = [id for id in restarted if id in nodes]
     for id, text in release_stale_locks(components.contexts, nodes, ids, holding):
         components.reports.log(components.nodes.get(id), "warn", text)
-    if ids:
-        _list_restored_state(components, {GLOBAL, *(nodes[id].container for id in ids)})
 
 
-def _list_restored_state(components: RunComponents, tabs: Collection[str]) -> None:
+def list_restored_state(components: RunComponents) -> None:
     """Name all that Node-RED would have lost, because no analysis finds every lock."""
     contexts, names = components.contexts, defaultdict[str, set[str]](set)
     for store in (each for each in contexts.stores.values() if each.backend is None):
@@ -47,7 +44,7 @@ def _list_restored_state(components: RunComponents, tabs: Collection[str]) -> No
     lines = [
         f"Restored in {contexts.describe(tab) or 'the flow'}: {listed_names(own)}."
         for tab, own in names.items()
-        if own and tab in tabs
+        if own
     ]
     for line in [*lines, _REPAIR] if lines else ():
         components.reports.log(None, "info", line)
