@@ -142,7 +142,7 @@ def test_a_quoted_empty_string_is_logged_or_kept(is_streamed, rows):
 
 
 def test_quotes_in_the_header_or_around_a_cell_are_not_logged():
-    assert not read_table(b'"","s"\n"1","a ""b"""\n"2",\n', Options()).notes
+    assert not read_table(b'"","s","n"\n"1","a ""b""",5\n"2",,6\n', Options()).notes
 
 
 def test_flattened_objects_are_logged():
@@ -574,3 +574,32 @@ def test_a_query_keeps_the_unit_of_times_or_names_the_column(engine, zone):
     )
     table, log = outcome(query)
     assert (table["t"].type.unit != "ms") == ('"t" (was timestamp[ms' in log)
+
+
+@pytest.mark.parametrize(
+    ("first", "warns"),
+    [("Ann,", True), ("Ann,NULL", True), ("A-1,open", True), ("id,due", False), ("q1,due", False)],
+)
+def test_a_header_that_resembles_the_rows_gets_a_warning(first, warns):
+    Path("a.csv").write_text(f"{first}\nA-2,2024-01-02\nA-3,2024-01-03\n")
+    assert ("it may be data" in "".join(read_table("a.csv", Options()).warnings)) == warns
+
+
+@pytest.mark.parametrize("nest", [lambda x: [x], lambda x: {"at": x}])
+@pytest.mark.parametrize("zones", [(None, "Asia/Tokyo"), ("UTC", None), ("UTC", "Asia/Tokyo")])
+def test_an_append_refuses_nested_times_of_another_zone(nest, zones):
+    old, new = (pa.table({"v": [nest(pd.Timestamp("2024-01-01", tz=x))]}) for x in zones)
+    parquet.write_table(old, "a.parquet")
+    with pytest.raises(TableError, match="nested times"):
+        write(from_arrow(new), "a.parquet", Style(appends=True), LocalPublishing(), Options())
+
+
+def test_names_that_differ_in_outer_spaces_are_written():
+    save(pd.DataFrame({"a": [1], "a ": [2]}), "a.parquet")
+    assert parquet.read_table("a.parquet").to_pylist() == [{"a": 1, "a ": 2}]
+
+
+def test_json_numbers_that_are_read_as_text_keep_their_digits():
+    data = b'[{"fw": 3.1, "n": 3.10}, {"fw": 3.10, "n": 1.5}]'
+    frame = read_table(data, Options(types={"fw": "text"})).frame
+    assert frame.to_dict("list") == {"fw": ["3.1", "3.10"], "n": [3.1, 1.5]}

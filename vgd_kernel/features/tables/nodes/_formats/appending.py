@@ -85,6 +85,8 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
         return pa.nulls(len(cells), kind)
     if getattr(kind, "ordered", False) != getattr(cells.type, "ordered", False):
         return None  # a cast would drop an order, or make one up
+    if _changes_nested_zones(cells.type, kind):
+        return None
     with suppress(pa.ArrowException):
         cast = cells.cast(kind)
         is_nested = kind.num_fields and "tz=" not in str(cells.type)
@@ -101,6 +103,11 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
     return None
 
 
+def _changes_nested_zones(*kinds: Any) -> bool:
+    new, old = (sorted(re.findall(r"(?:timestamp|date)\d*\[\w+(.*?)]", str(x))) for x in kinds)
+    return bool(kinds[0].num_fields and new and old and any(new + old)) and new != old
+
+
 def _family(kind: Any) -> tuple[str, bool]:
     return kind_of(from_arrow(pa.table({"": pa.nulls(0, kind)}))[""]), not getattr(kind, "tz", None)
 
@@ -110,6 +117,11 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
     frame = in_order_of(frame, list(before.columns)).set_axis(before.columns, axis=1)
     schema = to_arrow(before).schema
     for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):
+        if cells.null_count < len(cells) and _changes_nested_zones(cells.type, kind):
+            raise ValueError(
+                f"the nested times of column {quoted(name)} have another time zone in the file. "
+                "Convert them in a Python node, or choose another file"
+            )
         if (order := declared_order(before[name].dtype)) and not declared_order(frame[name].dtype):
             if frame[name].dropna().isin(order).all():
                 frame[name] = frame[name].astype(object).astype(before[name].dtype)

@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.nodes._formats.columns import UNGUARD
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError, quoted
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
+from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, NULL_MARKERS, TOTAL
 
 Row = Sequence[Any]
 Merge = tuple[tuple[int, int], tuple[int, int]]
@@ -27,6 +27,7 @@ _UNIT = re.compile(
     r"\[.*]|\(.*\)|[kmcµnMGh]?(?:[gmlstVAWNJK]|Wh|Hz|Pa|bar|mol)[²³23]?(?:/\w+)?|°.?|[-%€$£]"
     r"|h|min|pcs|ppm|rpm|EUR|USD|GBP|CHF"
 )
+_NO_VALUE = NULL_MARKERS | {"n/a", "#n/a", "?", "tba", "tbd", "unknown"}
 SENTENCE_WORDS = 6
 
 
@@ -140,15 +141,31 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
     is_repeated = not value_columns(body[:20]) and any(
         each[at] == row[at] for each in body for at in filled(row) if at < len(each)
     )
-    if is_full or is_repeated or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
+    is_doubtful = is_full or is_repeated or (end - start == 1 and _resembles_data(row, body))
+    if is_doubtful or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
         reading.warnings.append(
             f"Row {end} ({rows_summary([row])}) was read as column names, but it may be data. Set "
             '"Header row" to confirm or change this.'
         )
-    elif body and not value_columns(body[:20]):
+    elif body and not value_columns(body[:20]).intersection(filled(row)):
         reading.notes.append(
             f'Row {end} was read as column names. If it is data, set "Header row" to 0.'
         )
+
+
+def _resembles_data(row: Row, body: Sequence[Row]) -> bool:
+    """Return whether a header names no column of values, or has a code like those below it."""
+
+    def shape(cell: Any) -> str:
+        return re.sub(r"^\S+@\S+$|\d+", "0", text_of(cell).strip())
+
+    values = value_columns(body[:20])
+    named = {at for at in filled(row) if text_of(row[at]).strip().lower() not in _NO_VALUE}
+    index = {0}.difference(filled(row))  # pandas writes it without a name
+    if values - index and values.isdisjoint(named):
+        return True
+    codes = {at: shape(row[at]) for at in named - values if "0" in shape(row[at])}
+    return any(shape(each[at]) == codes[at] for each in body[:20] for at in codes if at < len(each))
 
 
 def _may_be_numbering(rows: Sequence[Row]) -> bool:

@@ -48,6 +48,7 @@ from vgd_kernel.features.tables.nodes._formats.workbooks import choose
 from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
+_TRAILING_ZERO = re.compile(r"\.\d+0\b")
 _ROW_KEYS = {"data", "items", "results", "result", "records", "rows", "value", "hits", "features"}
 """An empty list under these keys is a table without rows, and not a cell."""
 
@@ -98,6 +99,12 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
                 )
             elif new != old:
                 reading.may_merge.add(new.name)
+    if "text" in options.types.values() and _TRAILING_ZERO.search(text):
+        exact = _parse(text, _float_or_spelling, options, Reading(guesses=dict(reading.guesses)))
+        for at, new in enumerate(exact.columns if exact.rows == cells.rows else ()):
+            if options.types.get(new.name) == "text" and new != cells.columns[at]:
+                cells.columns[at] = new
+                reading.irregularity = "its numbers have trailing zeros"
     return cells
 
 
@@ -107,6 +114,10 @@ def _distinct(column: Column) -> int:
 
 def _float_or_digits(text: str) -> float | str:
     return float(text) if Decimal(repr(float(text))) == Decimal(text) else text
+
+
+def _float_or_spelling(text: str) -> float | str:
+    return text if _TRAILING_ZERO.search(text) else _float_or_digits(text)
 
 
 def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:

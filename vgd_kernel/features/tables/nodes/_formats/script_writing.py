@@ -45,8 +45,10 @@ def plain(frame: pd.DataFrame) -> pd.DataFrame:
     """Return a table with a named index as columns, and with string column names."""
     names = [name for name in frame.index.names if name is not None]
     frame = frame.reset_index(drop=all(name in frame.columns for name in names))
-    parts = (name if isinstance(name, tuple) else (name,) for name in frame.columns)
-    return frame.set_axis([" ".join(map(str, each)).strip() for each in parts], axis=1)
+    parts = [name if isinstance(name, tuple) else (name,) for name in frame.columns]
+    labels = pd.Index([" ".join(map(str, each)) for each in parts])
+    trimmed = labels.map(str.strip)
+    return frame.set_axis(trimmed if trimmed.is_unique else labels, axis=1)
 
 
 def write_arrow(frame: pd.DataFrame, path: str | Path, format: str) -> None:
