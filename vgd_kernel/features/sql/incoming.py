@@ -22,6 +22,7 @@ _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",
     "double": "DOUBLE PRECISION", "date": "DATE", "timestamp": "TIMESTAMP", "time": "TIME",
     "duration": "INTERVAL", "binary": "BYTEA", "large_binary": "BYTEA",
+    "fixed_size_binary": "BYTEA",
 }  # fmt: skip
 """Maps prefixes of Arrow type names to SQL types; the first match wins."""
 
@@ -338,6 +339,10 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         if pyarrow.types.is_dictionary(array.type):
             has_type = array.type.value_type != pyarrow.null()  # pandas has none without labels
             array = array.cast(array.type.value_type if has_type else pyarrow.string())
+        if pyarrow.types.is_decimal256(array.type) and dialect == "duckdb":
+            if array.type.precision > 38:
+                raise SqlError(f'Column "{name}" exceeds DuckDB\'s 38 digits. Convert it to text.')
+            array = array.cast(pyarrow.decimal128(array.type.precision, array.type.scale))
         if array.type == pyarrow.float16():  # no database has it
             array = array.cast(pyarrow.float32())
         is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"

@@ -70,7 +70,7 @@ _CONVERSION = (
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(?i:[AP]M\b\s*)?([A-Za-z][-+:/\w]*|[-+]\d[\d:]*)?$")
 _OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
-_OWN_TIME = rf"{_OWN_DAY}|(as|::) timestamp\b|\btime ?zone\b"
+_OWN_TIME = rf"{_OWN_DAY}|(as|::) time(stamp)?\b|\btime ?zone\b"
 _CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
 _NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?: WITH TIME ZONE)?)(?=[\[,)])")
 _INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
@@ -136,6 +136,8 @@ def losses(
             effect = next(filter(None, (_effect(str(x), acts_as, database) for x in cells)), "")
         if not effect and database.table and TEXT.match(type):
             effect = _AS_TEXT if any(map(_is_typed, _cells(columns.get(name, ()), type))) else ""
+        elif not effect and database.dialect != "sqlite" and TEXT.match(type):
+            effect = _AS_TEXT if any(map(_is_date, _cells(columns.get(name, ()), type))) else ""
         elif not effect and database.dialect == "sqlite" and _NO_TEXT.match(type):
             effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
         if not effect and database.table and NUMERIC.match(type):
@@ -176,7 +178,7 @@ def _unchecked_times(
     """Warn of times and zones that may reach a narrower column through an expression or query."""
     nested = [(x, own) for x, type in inserted for own in _NESTED_TIME.findall(type)]
     for source, type in [*inserted, *dict.fromkeys(nested)]:
-        is_time = TEMPORAL.match(type) and "[" not in type
+        is_time = re.match("(?i)DATE|TIME", type) and "[" not in type
         if source in columns or not is_time or _CONSTANT.match(source):
             continue
         if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
@@ -190,7 +192,9 @@ def _unchecked_times(
             effects = {
                 x.split(".")[0] for text in texts for x in _time_effects(text, type, dialect)
             }
-            for effect in sorted(x for x in effects if x.startswith("drops the time")):
+            for effect in sorted(
+                x for x in effects if x.startswith(("drops the time", "drops the UTC"))
+            ):
                 yield _UNCHECKED.format(name, type, effect)
 
 
@@ -243,6 +247,10 @@ def _is_typed(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
     is_typed = isinstance(value, Number | date) and str(value) not in ("nan", "NaT")
     return is_typed and not _is_whole_float(value)  # those have their own warning
+
+
+def _is_date(cell: Any) -> bool:
+    return isinstance(cell.as_py() if hasattr(cell, "as_py") else scalar(cell), date)
 
 
 def _is_word(cell: Any) -> bool:

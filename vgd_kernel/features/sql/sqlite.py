@@ -125,7 +125,7 @@ class SqliteDriver:
             connection.authorizer = self._authorize
 
     def _stored(self, cell: Any, model: Any, name: Any, type: Any) -> Any:
-        cell = spelled_like(cell, model)
+        cell = spelled_like(cell, str(model))
         if warning := time_conflict(cell, model, quoted(name), type):
             self._conflicts.add(warning)
         return cell

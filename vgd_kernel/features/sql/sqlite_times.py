@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.incoming import TEMPORAL, quoted
 from vgd_kernel.features.sql.statements import tokens_of, unquoted, words_of
-from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, stored_time
+from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, OTHER_DATE, stored_time
 
 COLLATION, SPELLED = "vgd_time", "vgd_spelled"
 STORED = "vgd_stored"
@@ -46,7 +46,10 @@ _ENDS = (",", "from", "where", "returning", "on", "")
 
 
 class Column(NamedTuple):
-    """A table column; ``time`` is a sample time, "" if unknown, or None if it holds no times."""
+    """A table column; ``time`` is a sample time, "" if unknown, or None if it holds no times.
+
+    ``other_date`` is a stored date that is not in ISO format, as an SQL literal.
+    """
 
     schema: str
     table: str
@@ -54,6 +57,7 @@ class Column(NamedTuple):
     type: str
     is_generated: bool
     time: str | None
+    other_date: str = ""
 
 
 def compare_times(first: str, second: str) -> int:
@@ -88,6 +92,8 @@ def spelling(value: Any) -> str:
 def columns_in(sql: str, connection: Any) -> list[Column]:
     """Return the columns of the tables that a statement names."""
     words, columns = words_of(sql, "sqlite"), []
+    verbs = (at for at, word in enumerate(words) if word in ("into", "update"))
+    written = {name for at in verbs for name in words[_target(words, at) :][:1]}
     for schema, table, name, type, hidden in connection.execute(_COLUMNS, [sql]).fetchall():
         if table.lower() in words:
             time, is_declared = None, TEMPORAL.match(type)
@@ -95,8 +101,28 @@ def columns_in(sql: str, connection: Any) -> list[Column]:
             if is_declared or is_compared or type == "NUM":  # NUM is a copy's DATE
                 cell = stored_time(connection, f"{quoted(schema)}.{quoted(table)}", quoted(name))
                 time = cell if spelling(cell) else "" if is_declared and cell is None else None
-            columns.append(Column(schema, table, name, type, bool(hidden), time))
+            column = Column(schema, table, name, type, bool(hidden), time)
+            if time is None and table.lower() in written:
+                column = column._replace(other_date=_other_date(column, connection))
+            columns.append(column)
     return columns
+
+
+def _target(words: Sequence[str], verb: int) -> int:
+    """Return the position of the table after ``INTO`` or ``UPDATE``."""
+    at = verb + 1 + 2 * ("or" in words[verb + 1 : verb + 2])
+    return at + 2 * ("." in words[at + 1 : at + 2])
+
+
+def _other_date(column: Column, connection: Any) -> str:
+    is_declared = TEMPORAL.match(column.type)
+    if column.schema == "temp" or not (is_declared or re.search("^$|CHAR|TEXT", column.type)):
+        return ""
+    table = f"{quoted(column.schema)}.{quoted(column.table)}"
+    cell = stored_time(connection, table, quoted(column.name))
+    if date := isinstance(cell, str) and OTHER_DATE.match(cell):
+        return _text(date[0])
+    return "0" if is_declared else ""  # stands for epoch seconds, Julian days and other formats
 
 
 def _text(value: str) -> str:
@@ -269,14 +295,15 @@ class Rewriter:
     def _store(self) -> None:
         """Convert the times that ``INSERT`` and ``UPDATE`` store to their column's format."""
         words, verb = [*self._words, "", "", ""], self._find(0, "into", "update")
-        at = verb + 1 + 2 * (words[verb + 1] == "or")
-        at += 2 * (words[at + 1 : at + 2] == ["."])
+        at = _target(words, verb)
         own = [x for x in self._columns if x.table.lower() == unquoted(words[at])]
         empty = DAY if "?" in words or "from" in words else ""  # a literal can start any spelling
         times = {x.name.lower(): x.time or empty * (x.type == "DATE") for x in own}
         times |= {x.name.lower(): "" for x in own if x.time is None or x.type in ("", "TEXT")}
+        times = {name: time and _text(time) for name, time in times.items()}
+        times |= {x.name.lower(): x.other_date for x in own if x.other_date}
         endings = {
-            x.name.lower(): f", '{times[x.name.lower()]}', {_text(x.name)}, {_text(x.type)})"
+            x.name.lower(): f", {times[x.name.lower()]}, {_text(x.name)}, {_text(x.type)})"
             for x in own
         }
         for first, end in self._assignments():

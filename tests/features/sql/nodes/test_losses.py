@@ -371,7 +371,8 @@ def test_times_that_become_text_in_another_zone_get_a_warning(url, sql, zones, c
     table = pd.DataFrame([dict(zip("ab", map(FINE.tz_convert, zones), strict=False))])
     database = Database(engine="server" if url else "duckdb", url=url)
     warnings = {*losses(Arguments(table, table), sql, database, {"t": {"a": "VARCHAR"}})}
-    assert ['"a"' in text and "time zone" in text for text in warnings] == [True] * count
+    effect = "time zone" if count else "as text"
+    assert ['"a"' in text and effect in text for text in warnings] == [True]
 
 
 @pytest.mark.integration
@@ -665,3 +666,32 @@ def test_a_local_date_in_a_text_column_is_found_in_any_row(make, count):
         database = Database(engine="duckdb", table="t")
         warnings = list(losses(Arguments(table, table), "", database, {"t": {"v": "VARCHAR"}}))
         assert len(warnings) == (cell in dates), cell
+
+
+@pytest.mark.parametrize("way", WAYS[2:])
+@pytest.mark.parametrize(
+    ("type", "stored"),
+    [("DATETIME", 1704103200), ("DATE", 2460310.5), ("DATE", "31.01.2024"), ("TEXT", "1/31/2024")],
+)
+def test_an_insert_warns_of_iso_dates_beside_other_formats(way, type, stored, tmp_path):
+    [warning] = sqlite_warnings(tmp_path / "a.db", way, type, [stored, NAIVE.date()], 1)
+    assert "another date format" in warning
+
+
+@pytest.mark.parametrize(
+    ("item", "type", "cell", "effect"),
+    [("trim(v)", "TIME", "15:30:00+09:00", "UTC offset"), ("v", "VARCHAR", NAIVE, "as text")],
+)
+def test_an_insert_warns_of_times_in_other_columns(item, type, cell, effect):
+    table, sql = pd.DataFrame({"v": [cell]}), f"INSERT INTO t SELECT {item} FROM payload"
+    [warning] = losses(Arguments(table, table), sql, Database(engine="duckdb"), {"t": {"v": type}})
+    assert effect in warning
+
+
+@pytest.mark.integration
+def test_duckdb_stores_hashes_and_wide_decimals(stack, tmp_path):
+    row = {"hash": b"\x00\xffAB", "net": Decimal("1.50")}
+    schema = pa.schema({"hash": pa.binary(4), "net": pa.decimal256(20, 2)})
+    desk = Desk(stack, engine="duckdb", file=str(tmp_path / "a.duckdb"))
+    desk.rows("", pa.Table.from_pylist([row], schema), table="t")
+    assert desk.rows("FROM t") == [row]
