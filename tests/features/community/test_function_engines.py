@@ -56,6 +56,7 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
         ("return msg", "All JavaScript functions run on the Python engine."),
         ("msg.payload = 90n", "uses the BigInt `90n`."),
         ("const s = []; s.mode = 1", "uses an assignment to `.mode`"),
+        ("msg.at = Object.assign(new Date(0), {zone: 1})", "uses an assignment to"),
     ],
 )
 def test_check_explains_the_choice_of_engine(tmp_path, capsys, code, note):
@@ -1261,3 +1262,32 @@ async def test_a_batch_sends_clones_only_if_it_overlaps(make_palette, tmp_path, 
     async with make_palette().run(entries, persister=FilePersister(tmp_path / "s")) as flow:
         await flow.ask("f", {"n": 5})
         assert (await flow.ask("f", {"n": 1}))[-1]["payload"] == stored
+
+
+@pytest.mark.parametrize("engine", ["", "class A {}"])
+@pytest.mark.parametrize("end", ["if (n == 3) clearInterval(t)", ""])
+def test_a_run_waits_for_an_interval_or_warns_that_it_is_cut_off(tmp_path, capsys, engine, end):
+    tick = f"() => {{ node.send({{payload: ++n}}); {end} }}"
+    code = f"{engine}; let n = 0; const t = setInterval({tick}, {300 if end else 10**6})"
+    entries = [FUNCTION | {"func": code}, {"id": "out", "type": "debug"}]
+    (path := tmp_path / "a.json").write_text(json.dumps(entries))
+    assert main(["run", str(path), "--inject", "f=1", "--until-idle"]) == 0
+    printed = capsys.readouterr()
+    assert re.findall(r"payload: (\d)", printed.out) == ["1", "2", "3"] * bool(end)
+    assert ("an interval is running" in printed.err) != bool(end)
+
+
+@pytest.mark.asyncio
+async def test_restored_values_pass_the_same_type_checks(make_palette, tmp_path):
+    code = """Array.prototype.last = function () { return this.at(-1) };
+      if (!flow.get('s'))
+        flow.set('s', {at: new Date(0), raw: Buffer.alloc(4, 7), list: [2], map: new Map()});
+      const s = flow.get('s');
+      return {payload: [
+        !(s.at instanceof Object), !(s.raw instanceof Uint8Array), s.constructor === Object,
+        s.map.constructor === Map, util.isDeepStrictEqual(s.list, [2]), s.list.last() === 2,
+        new Uint8Array(s.raw.buffer).join('') === '7777']}"""
+    for _ in range(2):
+        saved = FilePersister(tmp_path / "state")
+        async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
+            assert (await flow.ask("f"))[0]["payload"] == [True] * 7

@@ -213,6 +213,11 @@ def test_a_flag_stays_if_its_code_would_erase_a_total():
     assert "kept these context values: 'k'." in warning
 
 
+def test_a_flag_is_reset_if_only_its_interval_resets_a_total():
+    start = "if (!flow.get('k')) { flow.set('k', true); setInterval(() => flow.set('n', 0), 9) }"
+    assert restore({"k": True, "n": 7}, f"{start} flow.set('n', flow.get('n') + 1)")[0] == {"n": 7}
+
+
 def test_a_lock_stays_for_a_message_that_is_delivered_again():
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n1"}) == ({"k": True}, [])
     assert restore({"k": True}, TAKE, REQUEST, FREE, holding={"n0"})[0] == {}

@@ -428,6 +428,7 @@ class _Flow:
             write.branches == take.branches and write.place in totals and not write.value.reads
             for code in (*self._codes.values(), *self._starts.values())
             for write in code.writes
+            if not write.after
         )
 
     def is_only_a_lock(self, lock: Lock, takes: Collection[Write]) -> bool:

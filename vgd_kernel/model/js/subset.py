@@ -505,6 +505,7 @@ class Effects:
         kind = match.lastgroup if (match := _CALL.fullmatch(name)) else None
         if name == "Object.assign":
             owner = self._assignment()
+            self._write(owner, "…", SCALAR)
             self._take(",")
         elif name == "node.send":
             is_new, message = self._peek() == "{", self._assignment()

@@ -9,6 +9,7 @@ const fs = require('node:fs');
 const { inspect, types } = require('node:util');
 const border = require('../../../services/nodejs/scripts/border');
 const codec = require('../../../services/nodejs/scripts/codec');
+const { markRestored } = require('./realms');
 const nextTurn = require('./turns');
 
 /** See ../flat_flow.py. Python's scope IDs omit this part. */
@@ -40,8 +41,6 @@ const unsaved = new Set();
 const exposed = new Set();
 const unjournaled = [];
 const identities = new WeakMap();
-/** The objects that came from Python, and so were not made by the function that stored them. */
-const restored = new WeakSet();
 /** The key in which each object was last seen, and the keys that may have objects in common. */
 let holders = new WeakMap();
 let sharing = new Set();
@@ -87,8 +86,6 @@ const probe = new (class extends codec.Packer {
 
 const isObject = value => typeof value === 'object' && value !== null;
 
-const markRestored = object => restored.add(object);
-
 /** Python stores these without an identity. */
 const isAtom = object => types.isDate(object) || Buffer.isBuffer(object);
 
@@ -101,7 +98,9 @@ function hasOnlyItems(view) {
 /** Whether an object is nothing but its data. */
 function isRestorable(object) {
   if (!Object.isExtensible(object) || !Object.getPrototypeOf(object)) return false;
-  if (types.isTypedArray(object)) return hasOnlyItems(object);
+  if (Buffer.isBuffer(object)) return hasOnlyItems(object); // most are parts of a pool
+  if (types.isTypedArray(object))
+    return object.byteLength === object.buffer.byteLength && hasOnlyItems(object);
   const keepsKeys = !(types.isDate(object) || types.isSet(object) || types.isRegExp(object));
   return Reflect.ownKeys(object).every(key => {
     const { enumerable, value, writable } = Object.getOwnPropertyDescriptor(object, key);
@@ -481,7 +480,6 @@ module.exports = {
   configure,
   digestOf,
   recall,
-  restored,
   restoreSharing,
   remove: (...place) => removed.push(place),
   saveAll,

@@ -4,10 +4,13 @@ const path = require('node:path');
 const vm = require('node:vm');
 const modules = require('../../../services/nodejs/functions/modules');
 const border = require('../../../services/nodejs/scripts/border');
-const { restored } = require('./contexts');
+const realms = require('./realms');
 
 const PACKAGE = 'node-red';
 const MAX_QUEUED = 1000;
+const FINITE_INTERVAL_MS = 30000;
+const ENDS_ITSELF = /\b(?:clearInterval|node\.done)\b/;
+const deadlines = new WeakMap();
 const FILES = {
   'common/05-junction': ['junction'],
   'common/20-inject': ['inject'],
@@ -63,21 +66,8 @@ const TRANSFORMS = new Set([
   'switch'
 ]);
 
-/** The classes of which each function has its own, so that `instanceof` misses restored values. */
-const classesOf = ({ Array, Error, Int8Array, Map, Object, RegExp, Set }) => [
-  ...[Array, Error, Map, Object, RegExp, Set],
-  Object.getPrototypeOf(Int8Array)
-];
-
-/** Only a run's first functions adopt them. In Node-RED, a redeployed one has new classes too. */
+/** Only a run's first functions adopt values. In Node-RED, a redeployed one has new classes. */
 let adoptsRestored = true;
-
-function isInstance(value) {
-  if (Function.prototype[Symbol.hasInstance].call(this, value)) return true;
-  return (
-    restored.has(value) && Object.hasOwn(global, this.name) && value instanceof global[this.name]
-  );
-}
 
 /** Node-RED runs a script for each message, which V8 cannot optimize. A function it can. */
 class Script extends vm.Script {
@@ -92,9 +82,24 @@ class Script extends vm.Script {
   }
 
   runInContext(realm, options) {
-    if (!this.#compile || options?.timeout) return super.runInContext(realm, options);
-    return (this.#run ??= this.#compile(realm)).call();
+    const outer = realms.enter(realm);
+    try {
+      if (!this.#compile || options?.timeout) return super.runInContext(realm, options);
+      return (this.#run ??= this.#compile(realm)).call();
+    } finally {
+      realms.enter(outer);
+    }
   }
+}
+
+/** An interval that ends itself is work, like a timeout, for as long as in Python. */
+function noteFiniteIntervals(sandbox) {
+  const { setInterval } = sandbox;
+  sandbox.setInterval = (call, ...rest) => {
+    const timer = setInterval(call, ...rest);
+    if (ENDS_ITSELF.test(call)) deadlines.set(timer, performance.now() + FINITE_INTERVAL_MS);
+    return timer;
+  };
 }
 
 /** Give functions an ordinary global object: `vm` intercepts every access to any other. */
@@ -103,8 +108,8 @@ function speedUpFunctions() {
   vm.createContext = (sandbox, options) => {
     if (!sandbox?.__node__?.linkcall) return createContext(sandbox, options);
     const realm = createContext(vm.constants.DONT_CONTEXTIFY, options);
-    for (const kind of adoptsRestored ? classesOf(realm) : [])
-      Object.defineProperty(kind, Symbol.hasInstance, { value: isInstance });
+    if (adoptsRestored) realms.letAdopt(realm);
+    noteFiniteIntervals(sandbox);
     return Object.defineProperties(realm, Object.getOwnPropertyDescriptors(sandbox));
   };
   vm.Script = Script;
@@ -188,11 +193,15 @@ const mayWait = node =>
 /** Whether a delay node holds messages; on a reset it drops them without `done`. */
 const isDelaying = node => node.type === 'delay' && node.buffer?.length + node.idList?.length > 0;
 
-const willFire = timer => timer?._destroyed === false && !timer._repeat;
+const willFire = timer =>
+  timer?._destroyed === false && (!timer._repeat || deadlines.get(timer) > performance.now());
 
-/** Whether a node has a timer that will fire once. */
+const hasInterval = node => node.outstandingIntervals?.some(timer => !timer._destroyed);
+
+/** Whether a node has a timer that will fire, and then end. */
 const isDue = node =>
   node.outstandingTimers?.some(willFire) || // another node may have cleared one
+  node.outstandingIntervals?.some(willFire) ||
   willFire(node.onceTimeout) ||
   (node.type === 'trigger' && Object.values(node.topics).some(each => willFire(each.tout)));
 
@@ -235,6 +244,7 @@ module.exports = {
   PACKAGE,
   TRANSFORMS,
   clone,
+  hasInterval,
   isDelaying,
   isDue,
   loader,

@@ -11,6 +11,7 @@ const codec = require('../../../services/nodejs/scripts/codec');
 const contexts = require('./contexts');
 const core = require('./core');
 const nextTurn = require('./turns');
+const lateWork = require('./late-work');
 const originals = require('./originals');
 const PartIds = require('./part-ids');
 const web = require('./web');
@@ -21,6 +22,9 @@ const [NOTHING, SAMPLES, COPIES, STEPS] = [-1, 1, 2, 3];
 /** Samples of a port in each report; after these, the last message of each turn. */
 const MAX_SAMPLES = 100;
 const GIVEN_KEY = '__vgd_given__';
+const CUT_INTERVAL =
+  'The run ends while an interval is running, so what it would send is lost. To wait longer, ' +
+  'set run_for_s, or replace --until-idle with --timeout.';
 const LISTENERS = new Set(['catch', 'complete', 'status']);
 const WIRED = Symbol('wired');
 
@@ -413,6 +417,7 @@ function interceptNodes({ prototype }, { log, util }) {
       if (!wired) return close.call(this, removed);
       if (watching.isDurable && /\bnode\.send\b/.test(this.func) && core.isDue(this))
         this.warn('It stops with pending timers. As in Node-RED, what they would send is lost.');
+      if (lateWork.isOn() && core.hasInterval(this)) this.warn(CUT_INTERVAL);
       wired.isRemote = true; // what is on its way goes to the node's successor
       wiredNodes.delete(this.id);
       // else the process ends, and the next one gets them again

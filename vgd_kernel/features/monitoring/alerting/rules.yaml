@@ -21,7 +21,8 @@ groups:
         annotations:
           summary: "{{ $labels.flow }} was restarted {{ $value }} times in 10 minutes."
           runbook: >-
-            Its workers are crashing or disconnecting. `vgd logs {{ $labels.flow }}` shows which were
+            Unless it was restarted on purpose, its workers are crashing or disconnecting.
+            `vgd logs {{ $labels.flow }}` shows which were
             lost. Check their memory, and look for a message that crashes a node every time.
 
       # The `and` leaves out the errors of revisions that were rolled back, and of removed flows.

@@ -14,15 +14,18 @@ import json
 import math
 import re
 from collections.abc import Awaitable, Callable, Mapping
+from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Timer
+from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.errors import (
     ExpressionError,
     NodeMemoryError,
     NodeTimeoutError,
+    PlatformError,
     UnknownNodeError,
     VgdError,
 )
@@ -72,6 +75,13 @@ MAX_BATCH = 1000
 DEFAULT_S = 5.0
 """Default timeout of a link call, the same as in Node-RED."""
 
+_FINITE_INTERVAL_S = 30.0
+"""A run waits this long for an interval that may clear itself."""
+
+_CUT_INTERVAL = (
+    "The run ends while an interval is running, so what it would send is lost. To wait longer, "
+    "set run_for_s, or replace --until-idle with --timeout."
+)
 _LATE_RESULT = re.compile(r"\bnode\b(?!\.(?:debug|id|log|name|status|trace|warn)\b)|\bthis\b")
 """Without a match, a timer cannot send or fail a message, so its input is finished without it."""
 
@@ -136,6 +146,7 @@ class JavaScriptFunction:
         self._failed, self._last_error = False, ""
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
+        self._intervals: set[int] = set()
         self._outlasts = self._waits or self._asks_for_contexts or "setTimeout" in self._source
         self._has_late_results = bool(config.libs or _LATE_RESULT.search(self._source))
         self._work: _Work | None = None  # the inputs that the running code works for
@@ -480,6 +491,9 @@ class JavaScriptFunction:
                 deliveries.refuse(self._ctx.id, msg)
 
     def _close(self) -> Awaitable[None] | None:
+        with suppress(PlatformError):  # other runs are stopped on purpose
+            if self._timers.keys() & self._intervals and self._ctx.service(EndsWhenIdle):
+                self._ctx.log(_CUT_INTERVAL, level="warn")
         try:
             if self._is_defined:
                 self._finalize()
@@ -581,8 +595,9 @@ class JavaScriptFunction:
             case "t":
                 self._start_timer(*rest)
             case "x":
-                if timer := self._timers.pop(rest[0], None):
-                    timer.cancel()
+                for id in self._timers.keys() & {rest[0], -rest[0]}:
+                    self._timers.pop(id).cancel()
+                self._intervals.discard(rest[0])
                 self._settle(f"t{rest[0]}")
             case "p":
                 self._ctx.count_sent(0, rest[0])
@@ -598,12 +613,18 @@ class JavaScriptFunction:
         text = inspect(value, depth=10) if text is None else text
         self._ctx.log(LoggedValue.of(text, value), level=level)
 
-    def _start_timer(self, id: int, delay_ms: float, repeat: bool, may_send: bool) -> None:
+    def _start_timer(
+        self, id: int, delay_ms: float, repeat: bool, may_send: bool, ends_itself: bool
+    ) -> None:
         if delay_ms >= 2**31:
             text = "A timer above 24.8 days waits here, but fires at once in Node-RED's runtime."
             self._ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
+        if repeat:
+            self._intervals.add(id)
+        if ends_itself:  # a one-time timer keeps the run busy
+            self._timers[-id] = self._ctx.after(_FINITE_INTERVAL_S, lambda: None)
         if self._work is not None and self._has_late_results and may_send and not repeat:
             self._awaited[f"t{id}"] = self._work.retain()
 

@@ -82,6 +82,9 @@ class Writer {
   }
 }
 
+/** Return a copy whose `buffer` has only its own bytes, like one from `Buffer.alloc`. */
+const unpooled = bytes => Buffer.from(new Uint8Array(bytes).buffer);
+
 /** Reads scalar values; a subclass implements `array`, `map` and `extension`. */
 class Reader {
   constructor(bytes) {
@@ -120,7 +123,7 @@ class Reader {
     if (code < 0xc0) return this.text(code & 31);
     if (code >= 0xe0) return code - 256;
     if (code < 0xc4) return code === 0xc0 ? null : code === 0xc3;
-    if (code < 0xc7) return Buffer.from(this.slice(this.unsigned(1 << (code - 0xc4))));
+    if (code < 0xc7) return unpooled(this.slice(this.unsigned(1 << (code - 0xc4))));
     if (code === 0xca) return bytes.readFloatBE(this.skip(4));
     if (code === 0xcb) return bytes.readDoubleBE(this.skip(8));
     if (code === 0xcf) return Number(bytes.readBigUInt64BE(this.skip(8)));

@@ -10,6 +10,7 @@ const QUIET_CALL =
   /\b(?:node\.(?:status|log|warn)|(?:context|flow|global)\.[gs]et|Date\.now|if|function[\s\w]*)\s*\(/g;
 const maySend = call =>
   /[\w$)\].]\s*\(|\bnode\b|\[native code\]/.test(String(call).replace(QUIET_CALL, ';'));
+const ENDS_ITSELF = /\b(?:clearInterval|node\.done)\b/;
 function timer(self, call, delay, args, repeat) {
   const id = ++timers,
     func = call,
@@ -27,7 +28,7 @@ function timer(self, call, delay, args, repeat) {
     };
   const begin = () => {
     calls.set(id, entry);
-    self.op('t', id, delay, repeat, maySend(call));
+    self.op('t', id, delay, repeat, maySend(call), repeat && ENDS_ITSELF.test(call));
   };
   begin();
   return new Timeout(id, begin);
