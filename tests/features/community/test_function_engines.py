@@ -1291,3 +1291,28 @@ async def test_restored_values_pass_the_same_type_checks(make_palette, tmp_path)
         saved = FilePersister(tmp_path / "state")
         async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
             assert (await flow.ask("f"))[0]["payload"] == [True] * 7
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("engine", ["", "this.x;"])
+async def test_a_switch_passes_a_burst_in_step_with_another_branch(make_palette, engine):
+    entries = [
+        FUNCTION | {"func": engine + "return [[{n: 1}, {n: 2}]]", "wires": [["s", "a"]]},
+        {"id": "s", "type": "switch", "property": "n", "rules": [{"t": "nnull"}], "wires": [["c"]]},
+        FUNCTION | {"id": "a", "func": "msg.n *= 10; return msg", "wires": [["b"]]},
+        FUNCTION | {"id": "b", "func": "return msg", "wires": [["c"]]},
+        FUNCTION | {"id": "c", "func": "return msg"},
+    ]
+    async with make_palette().run(entries) as flow:
+        assert [msg["n"] for msg in await flow.ask("f")] == [1, 2, 10, 20]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("value", ["new Date(0)", "new Float64Array(2)"])
+@pytest.mark.parametrize("added", ["", "at: 1"])
+async def test_a_saving_join_warns_once_of_added_properties(make_palette, tmp_path, value, added):
+    entries = joining(f"msg.payload = Object.assign({value}, {{{added}}})", "each => each.at")
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+        await flow.ask("f")
+    assert sum("only the data of messages" in line for line in flow.log) == bool(added)

@@ -51,7 +51,7 @@ _REQUESTERS = frozenset(
 _WAITS = re.compile(r"=>|\b(?:action|await|function|if|new|setInterval|setTimeout)\b")
 _JSONATA_READ = re.compile(r"""\$(flow|global)Context\(\s*['"]([^'"]+)""")
 _ENDED = "The restart ended anything that it had started"
-_MAX_NAMES = 20
+_MAX_NAMES = 100
 
 
 class Lock(NamedTuple):

@@ -479,6 +479,7 @@ function configure(settings, fromRuntime, journalFile) {
 module.exports = {
   configure,
   digestOf,
+  isRestorable,
   recall,
   restoreSharing,
   remove: (...place) => removed.push(place),

@@ -1,7 +1,8 @@
 // Remembers the objects of a message that passes through Python, as at a delay node of a deployment.
 // Python works on copies. Where one comes back unchanged, the message gets the object itself again.
 'use strict';
-const { digestOf } = require('./contexts');
+const border = require('../../../services/nodejs/scripts/border');
+const { digestOf, isRestorable } = require('./contexts');
 const { clone } = require('./core');
 
 /** Many messages never come back, so the oldest are forgotten. */
@@ -10,6 +11,10 @@ const [ENTRY_BYTES, REQUEST_BYTES] = [1024, 8192];
 
 /** The nodes that send the very message that they hold. */
 const HOLDERS = new Set(['batch', 'delay', 'sort']);
+const STORING = new Set([...HOLDERS, 'join', 'trigger']);
+const ONLY_DATA =
+  'It saves only the data of messages. Getters, freezing, offsets of views, and properties added ' +
+  'to dates or buffers are lost in a join or at a restart. Send plain objects instead.';
 
 const away = new Map(); // by message ID, which clones and the parts of a sequence share
 let bytes = 0;
@@ -19,15 +24,28 @@ const dataOf = msg => ({ ...msg, req: undefined, res: undefined });
 const objectsOf = msg =>
   Object.entries(dataOf(msg)).filter(([, value]) => typeof value === 'object' && value);
 
-const partsOf = msg => objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value) }));
+const partsOf = (msg, visit) =>
+  objectsOf(msg).map(([key, value]) => ({ key, value, ...digestOf(value, visit) }));
 
 const changedKeys = (now, sent) =>
   Object.keys({ ...now, ...sent }).filter(key => !Object.is(now[key], sent[key]));
 
+/** Return a visitor that warns once if a node stores an object that is more than its data. */
+function lossCheck(node) {
+  if (node.hasLosses || !STORING.has(node.type)) return undefined;
+  return object => {
+    const isHandle = Object.getOwnPropertySymbols(object).length > 0;
+    if (node.hasLosses || isHandle || !Object.getPrototypeOf(object) || isRestorable(object))
+      return;
+    node.hasLosses = true;
+    border.notify('log', node.id, 'warn', ONLY_DATA);
+  };
+}
+
 /** The routes name the nodes that in Node-RED get its objects, clones of them, or the message. */
-function remember(msg, routes) {
+function remember(msg, routes, visit) {
   const { receivers, ofClones } = routes;
-  const parts = partsOf(msg);
+  const parts = partsOf(msg, visit);
   const sent = dataOf(msg);
   const clones = ofClones.length > receivers.length && parts.length ? clone(sent) : undefined;
   let size = parts.reduce((sum, part) => sum + part.size, msg.req ? REQUEST_BYTES : ENTRY_BYTES);
@@ -101,4 +119,4 @@ function changes(msg, holder, type) {
   return [...current];
 }
 
-module.exports = { changes, remember, restore };
+module.exports = { changes, lossCheck, remember, restore };

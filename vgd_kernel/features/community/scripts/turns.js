@@ -1,8 +1,11 @@
 // A queue of calls for the next turn of the event loop: `setImmediate` without an object for each.
 'use strict';
+const timers = require('node:timers');
 
+const { setImmediate } = timers;
 const settled = Promise.resolve();
-let next = [];
+/** The batch that takes further calls, if any. */
+let next;
 let due = [];
 let at = 0;
 
@@ -21,14 +24,23 @@ function drain() {
   }
 }
 
-function begin() {
-  due = next;
-  next = [];
+function begin(batch) {
+  due = batch;
+  next = undefined;
   at = 0;
   drain();
 }
 
+// A node's own immediate, as in a switch node, ends the batch, so that all calls keep their order.
+globalThis.setImmediate = timers.setImmediate = new Proxy(setImmediate, {
+  apply(_, self, parameters) {
+    next = undefined;
+    return setImmediate(...parameters);
+  }
+});
+
 /** If `call(value)` returns true, pending promises settle before the next call. */
 module.exports = function nextTurn(call, value) {
-  if (next.push(call, value) === 2) setImmediate(begin);
+  if (next) next.push(call, value);
+  else setImmediate(begin, (next = [call, value]));
 };

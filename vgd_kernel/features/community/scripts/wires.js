@@ -54,12 +54,18 @@ function outgoing(msg) {
 function cross(node, notify, call, msg, receiver) {
   try {
     notify(...call, outgoing(msg));
-    if (receiver?.wires.some(port => port.length) || receiver?.[WIRED].isRemote === false)
-      originals.remember(msg, {
+    if (receiver?.wires.some(port => port.length) || receiver?.[WIRED].isRemote === false) {
+      const routes = {
         receivers: routeFrom(receiver, wired => !wired.clones),
         ofClones: routeFrom(receiver, () => true),
         inPlace: routeFrom(receiver, (wired, port) => wired.isInPlace && !wired.clones && !port)
-      });
+      };
+      originals.remember(
+        msg,
+        routes,
+        receiver[WIRED].isRemote ? originals.lossCheck(receiver) : undefined
+      );
+    }
   } catch (error) {
     node.error(error, { _msgid: msg._msgid });
   }
