@@ -603,3 +603,38 @@ def test_json_numbers_that_are_read_as_text_keep_their_digits():
     data = b'[{"fw": 3.1, "n": 3.10}, {"fw": 3.10, "n": 1.5}]'
     frame = read_table(data, Options(types={"fw": "text"})).frame
     assert frame.to_dict("list") == {"fw": ["3.1", "3.10"], "n": [3.1, 1.5]}
+
+
+@pytest.mark.parametrize("amount", ["12.34", "12345678901234567.89"])
+def test_number_warns_where_it_rounds_decimals(amount, is_streamed):
+    cells = pa.array([Decimal(1)] * 3000 + [Decimal(amount)], pa.decimal128(19, 2))
+    parquet.write_table(pa.table({"a": cells}), "in.parquet")
+    _, log = outcome(Flow().read_table("in.parquet").add_column("z", "number(a)"))
+    assert ("only 15 digits" in log) == (amount != "12.34")
+
+
+def test_lists_from_json_are_keys_like_those_from_parquet():
+    Path("a.json").write_text('[{"id": 1, "v": ["a"]}, {"id": 1, "v": ["a"]}]')
+    for node in (
+        Flow().read_table("a.json").unique_rows(),
+        Flow().read_table("a.json").group_rows("v"),
+    ):
+        assert outcome(node)[0]["v"].to_pylist() == [["a"]]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        ("true", "false"),
+        ("True", "False"),
+        ("1.5", "1e-07"),
+        ("2024-01-01%2010%3A00%3A00.123456", "2024-01-02%2000%3A00%3A00"),
+    ],
+)
+def test_partitions_are_skipped_with_keys_of_any_usual_type(keys):
+    for year, key in zip((2024, 2025, 2023), (*keys, keys[0]), strict=True):
+        (folder := Path(f"sales/y={year}/k={key}")).mkdir(parents=True)
+        parquet.write_table(pa.table({"n": [year]}), path := folder / "a.parquet")
+    expected = to_arrow(read_table("sales", Options()).frame).to_pylist()[1:]
+    path.write_bytes((data := path.read_bytes())[:4] + bytes(30) + data[34:])
+    assert outcome(Flow().read_table("sales").filter_rows("y > 2023"))[0].to_pylist() == expected

@@ -92,7 +92,7 @@ class UniqueRows(TableStep):
                 columns = (
                     () if table.frame is None else (table.frame[x] for x in names or table.frame)
                 )
-                is_nested = any(map(functions()["is_nested"], columns))
+                is_nested = any(map(functions()["has_parts"], columns))
                 keys = f"plain_keys({table})" if is_nested else table.name
                 if self.action == "duplicates":
                     yield f"{table}[{keys}.duplicated({', '.join([*arguments, 'keep=False'])})]"

@@ -7,7 +7,9 @@ gets excerpts that have nulls in the same columns, and decides the dtypes itself
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from datetime import datetime
 from itertools import chain, islice
+from operator import contains
 from pathlib import Path
 from typing import Any
 
@@ -27,6 +29,7 @@ from vgd_kernel.features.tables.nodes._formats.reader import Part, joined
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
 
 _UNNAMED_INDEX = "__index_level_0__"
+_HIVE_TYPES = (pl.Int64, pl.Float64, pl.String, pl.Date, pl.Boolean, pl.Datetime("us"))
 _MAX_CATEGORY_BYTES = 900_000
 """From 1 MiB on, writers may stop listing the values at the start of a column."""
 
@@ -105,12 +108,20 @@ def _hive_schema(files: Sequence[File], names: list[str]) -> Mapping[str, pl.Dat
     """Return the partition columns if polars parses them as the reader does, to skip files."""
     for file in files:
         folders = [part for part in file.path.parent.parts if "=" in part]
-        if folders != [folder_name(key, value_text(x.as_py())) for key, x in file.constants]:
+        usual = [_spellings(key, cell.as_py()) for key, cell in file.constants]
+        if len(folders) != len(usual) or not all(map(contains, usual, folders)):
             return {}
     schema = pl.DataFrame(pa.table({name: [cell] for name, cell in files[0].constants})).schema
-    is_plain = all(kind in (pl.Int64, pl.String, pl.Date) for kind in schema.values())
+    is_plain = all(kind in _HIVE_TYPES for kind in schema.values())
     has_blank = any(cell.as_py() == "" for file in files for _, cell in file.constants)
     return schema if is_plain and not has_blank and schema.keys().isdisjoint(names) else {}
+
+
+def _spellings(key: str, value: Any) -> set[str]:
+    """Return the names of a partition's folder that polars parses as this value."""
+    own = None if value is None else str(value)
+    is_midnight = isinstance(value, datetime) and own != value_text(value)  # it needs a time
+    return {folder_name(key, own), folder_name(key, own if is_midnight else value_text(value))}
 
 
 def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]]:

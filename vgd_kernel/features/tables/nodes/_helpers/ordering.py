@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
     matching_share,
     plain_numbers,
 )
+from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
 from vgd_kernel.features.tables.nodes._helpers.times import parse_durations, parse_times
 
 NUMERAL = r"[-+]?(?:\d+\.?\d*|\.\d+|\d+,(?:\d{1,2}|\d{4,})|0,\d+)(?:[eE][-+]?\d+)?"
@@ -179,11 +180,11 @@ def sorts_as_words(distinct: Any) -> bool:
 
 def sort_groups(table: Any, keys: list[str], text_keys: list[str], rank: Any) -> Any:
     """Sort groups again if the order of pandas is not that of a dictionary."""
-    if all(sorts_as_words(table[key].unique()) for key in text_keys):
+    if all(sorts_as_words(plain_keys(table[key]).unique()) for key in text_keys):
         return table
     return table.sort_values(
         keys,
-        key=lambda column: rank(column) if column.name in text_keys else column,
+        key=lambda column: rank(plain_keys(column)) if column.name in text_keys else column,
         kind="stable",
         ignore_index=True,
     )

@@ -98,9 +98,14 @@ def plain_keys(data: Any) -> Any:
         return pd.DataFrame({name: plain_keys(each) for name, each in data.items()}, copy=False)
     if data.dtype == "float16":  # which pandas cannot index
         return data.astype("float32")
-    first = next(iter(data.dropna()), None) if data.dtype == object else None
-    has_parts = is_nested(data) or isinstance(first, list | dict | np.ndarray)
-    return spell_cells(data) if has_parts or "arrow.uuid" in data.dtype.name else data
+    return spell_cells(data) if has_parts(data) or "arrow.uuid" in data.dtype.name else data
+
+
+def has_parts(values: Any) -> bool:
+    """Return whether a column has lists or objects, of Arrow or of Python."""
+    may_have = values.dtype == object and pd.api.types.infer_dtype(values).startswith("mixed")
+    cells = values if may_have else ()
+    return is_nested(values) or any(isinstance(x, list | dict | np.ndarray) for x in cells)
 
 
 def is_nested(values: Any) -> bool:
@@ -162,6 +167,7 @@ def split_fields(table: Any, name: str, prefix: str) -> Any:
 
 __all__ = (
     "as_strings",
+    "has_parts",
     "is_nested",
     "is_strings",
     "plain_keys",

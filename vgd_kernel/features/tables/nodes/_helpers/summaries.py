@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._helpers.decimals import (
     is_arrow_decimal,
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, nan_as_empty
-from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
+from vgd_kernel.features.tables.nodes._helpers.strings import has_parts, plain_keys
 from vgd_kernel.features.tables.nodes._helpers.times import day_spans
 
 
@@ -121,7 +121,9 @@ def summarize_groups(table: Any, keys: list[str], /, **columns: Any) -> Any:
     if keys:
         grouped = plain_keys(table[keys]).groupby(keys, dropna=False, observed=True)
         result, codes = grouped.size().index.to_frame(index=False), grouped.ngroup().to_numpy()
-        for key in (key for key in keys if isinstance(table[key].dtype, pd.ArrowDtype)):
+        for key in (
+            x for x in keys if isinstance(table[x].dtype, pd.ArrowDtype) or has_parts(table[x])
+        ):
             rows = np.zeros(len(result), "int64")
             rows[codes] = np.arange(len(codes))
             result[key] = table[key].array.take(rows)
