@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import ChainMap
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
 from datetime import date, datetime
 from decimal import Decimal
@@ -72,7 +72,7 @@ _CLOCK = re.compile(r":\d\d[.\d]*\s*(?i:[AP]M\b\s*)?([A-Za-z][-+:/\w]*|[-+]\d[\d
 _OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
 _OWN_TIME = rf"{_OWN_DAY}|(as|::) time(stamp)?\b|\btime ?zone\b"
 _CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
-_NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?: WITH TIME ZONE)?)(?=[\[,)])")
+_NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?:\(\d\))?(?: WITH(?:OUT)? TIME ZONE)?)(?=[\[,)])")
 _INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
 _UNCHECKED = (
     'Column "{}" may be stored as {}, which {}. If the SQL is meant to do this, CAST the stored '
@@ -179,16 +179,17 @@ def _unchecked_times(
     nested = [(x, own) for x, type in inserted for own in _NESTED_TIME.findall(type)]
     for source, type in [*inserted, *dict.fromkeys(nested)]:
         is_time = re.match("(?i)DATE|TIME", type) and "[" not in type
-        if source in columns or not is_time or _CONSTANT.match(source):
+        is_checked = source in columns and (source, type) not in nested
+        if is_checked or not is_time or _CONSTANT.match(source):
             continue
         if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
             continue
-        words, names = words_of(sql, dialect), columns.keys() & words_of(source, dialect)
+        words, names = words_of(sql, dialect), columns.keys() & {source, *words_of(source, dialect)}
         if not names and (source in ("", "?") or _INDIRECT.search(" ".join(words))):
             names = {x for x in columns if not {x, "*", "?", "columns"}.isdisjoint(words)}
             names -= {name for name, target in inserted if target}
         for name in sorted(names):
-            texts = filter(_CLOCK.search, map(str, _cells(columns[name], type)))
+            texts = filter(_CLOCK.search, map(str, _leaves(_cells(columns[name], type))))
             effects = {
                 x.split(".")[0] for text in texts for x in _time_effects(text, type, dialect)
             }
@@ -196,6 +197,16 @@ def _unchecked_times(
                 x for x in effects if x.startswith(("drops the time", "drops the UTC"))
             ):
                 yield _UNCHECKED.format(name, type, effect)
+
+
+def _leaves(cells: Iterable[Any]) -> Iterator[Any]:
+    """Yield cells, with the items of lists and objects in their place."""
+    for cell in cells:
+        if isinstance(cell, Iterable) and not isinstance(cell, str | bytes):
+            items = cell.as_py() or () if hasattr(cell, "as_py") else cell
+            yield from _leaves(items.values() if isinstance(items, Mapping) else items)
+        else:
+            yield cell
 
 
 def _cells(column: Any, type: str) -> Iterator[Any]:

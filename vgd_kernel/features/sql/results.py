@@ -24,7 +24,8 @@ _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
 WIDER_TYPES = "These columns have a wider type than their source: "
 ZONE_NAMES = "The database stores no time zone names: "
-NOTICES = (WIDER_TYPES, ZONE_NAMES)
+_UNSCALED = "Without a declared scale, the type depends on the values: "
+NOTICES = (WIDER_TYPES, ZONE_NAMES, _UNSCALED)
 """The starts of texts that are passed with the warnings, but logged as information."""
 
 _UNCOMPARED = re.compile(
@@ -187,6 +188,13 @@ class Fetched:
             advice = _USE_EXACT if has_floats else "convert them in a Python node."
             yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}"
 
+    def _unscaled(self, database: Database, warned: str) -> Iterator[str]:
+        """Yield the notice about stored, or exactly returned, decimals without a scale."""
+        types = ("DECIMAL", "NUMERIC") if database.exact_decimals else ("DECIMAL",)
+        pairs = zip(_distinct(self.columns), self.declared, strict=False)
+        if names := [f'"{x}"' for x, type in pairs if type in types and f'"{x}"' not in warned]:
+            yield f"{_UNSCALED}{', '.join(names)}. CAST them, as in DECIMAL(38, 2)."
+
     def result(self, database: Database) -> Result:
         """Return it in the shape that the node asks for."""
         is_cut = len(self.rows) > database.max_rows
@@ -224,6 +232,7 @@ class Fetched:
                 warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
         if database.output != "rows":
             warnings += self._changed_types(shaped, database, "".join(warnings))
+            warnings += self._unscaled(database, "".join(warnings))
         facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
         return Result(columns, shaped, len(rows), *facts)
 

@@ -695,3 +695,24 @@ def test_duckdb_stores_hashes_and_wide_decimals(stack, tmp_path):
     desk = Desk(stack, engine="duckdb", file=str(tmp_path / "a.duckdb"))
     desk.rows("", pa.Table.from_pylist([row], schema), table="t")
     assert desk.rows("FROM t") == [row]
+
+
+@pytest.mark.parametrize("make", [pd.DataFrame, pl.DataFrame, pa.Table.from_pylist, list])
+@pytest.mark.parametrize(
+    ("type", "effect"), [("DATE[]", "time of day"), ("TIMESTAMP WITHOUT TIME ZONE[]", "time zone")]
+)
+def test_a_list_of_times_in_a_placeholder_is_checked(make, type, effect):
+    rows = make([{"v": [ZONED.to_pydatetime()]}, {"v": None}])
+    sql, database = "INSERT INTO t VALUES (:v)", Database(engine="duckdb")
+    assert effect in "".join(losses(Arguments(rows, rows), sql, database, {"t": {"v": type}}))
+
+
+@pytest.mark.integration
+def test_a_numeric_column_without_a_scale_is_named(stack, url):
+    desk = Desk(stack, engine="server", credentials={"url": url})
+    live = desk.start(
+        "SELECT 5::numeric n, 5::numeric(38) m", output="dataframe", exact_decimals=True
+    )
+    call(live, payload={})
+    [line] = live.logs()
+    assert 'depends on the values: "n".' in line.text
