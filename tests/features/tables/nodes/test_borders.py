@@ -605,14 +605,6 @@ def test_json_numbers_that_are_read_as_text_keep_their_digits():
     assert frame.to_dict("list") == {"fw": ["3.1", "3.10"], "n": [3.1, 1.5]}
 
 
-@pytest.mark.parametrize("amount", ["12.34", "12345678901234567.89"])
-def test_number_warns_where_it_rounds_decimals(amount, is_streamed):
-    cells = pa.array([Decimal(1)] * 3000 + [Decimal(amount)], pa.decimal128(19, 2))
-    parquet.write_table(pa.table({"a": cells}), "in.parquet")
-    _, log = outcome(Flow().read_table("in.parquet").add_column("z", "number(a)"))
-    assert ("only 15 digits" in log) == (amount != "12.34")
-
-
 def test_lists_from_json_are_keys_like_those_from_parquet():
     Path("a.json").write_text('[{"id": 1, "v": ["a"]}, {"id": 1, "v": ["a"]}]')
     for node in (
@@ -638,3 +630,34 @@ def test_partitions_are_skipped_with_keys_of_any_usual_type(keys):
     expected = to_arrow(read_table("sales", Options()).frame).to_pylist()[1:]
     path.write_bytes((data := path.read_bytes())[:4] + bytes(30) + data[34:])
     assert outcome(Flow().read_table("sales").filter_rows("y > 2023"))[0].to_pylist() == expected
+
+
+@pytest.mark.parametrize(
+    ("text", "warning"),
+    [
+        ("host,address\nweb,192.168.100.101\ndb,10.168.100.102\n", "IP addresses"),
+        ("app,version\nweb,2024.1.2\ndb,2023.3.4\n", "may hold versions"),
+        ("n,at\n1,2016-12-31 23:59:60\n2,2017-01-01 00:00:00\n", "leap seconds"),
+        ("a,n,\nx,1,\n,,\na,n,p\n" + "y,2,3\n" * 9, "Skipped above"),
+    ],
+)
+def test_doubtful_readings_get_a_warning(text, warning):
+    assert warning in "".join(read_table(text.encode(), Options()).warnings)
+
+
+@pytest.mark.parametrize(("usual", "odd"), [("2024-01-01", "0224-01-15"), ("30:00:00", "7:30")])
+def test_the_place_of_an_odd_cell_changes_nothing(usual, odd):
+    results = set()
+    for place in (0, 33_333):
+        rows = (f"{at},x,{odd if at == place else usual}\n" for at in range(50_000))
+        Path("a.csv").write_text("i,k,v\n" + "".join(rows))
+        reading = read_table("a.csv", Options())
+        results.add((reading.frame["v"].dtype, len(reading.warnings)))
+    assert len(results) == 1
+
+
+def test_a_csv_append_warns_of_times_with_and_without_a_zone():
+    Path("a.csv").write_text("at\n2024-01-01 10:00\n")
+    new = pd.DataFrame({"at": [pd.Timestamp("2024-02-03 10:30Z")]})
+    warnings = write(new, "a.csv", Style(appends=True), LocalPublishing(), Options())
+    assert "with and without a time zone" in "".join(warnings)

@@ -410,19 +410,6 @@ def is_empty(scope: Scope, arguments: Sequence[Value]) -> Value:
     return Value(code, "boolean", Binding.OR)
 
 
-def _warn_of_long_decimals(scope: Scope, value: Value) -> None:
-    from vgd_kernel.features.tables.nodes._helpers.decimals import decimal_digits
-
-    if (table := scope.table).frame is not None:
-        cells = evaluate(scope.exact(value), {table.name: table.frame})
-        _, scale = decimal_digits(cells) or (38, 2)
-        table.warn_if(
-            f"({scope.to('number', value).code}).abs() >= {10.0 ** (15 - scale)}",
-            "number(…) turns decimals into floats, which keep only 15 digits. Leave it out to "
-            "calculate exactly.",
-        )
-
-
 def _converter(kind: Kind, template: str) -> Write:
     def write(scope: Scope, arguments: Sequence[Value]) -> Value:
         (value,) = arguments
@@ -433,8 +420,6 @@ def _converter(kind: Kind, template: str) -> Write:
                 warn_of_rounding(table, value.code)
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
-        if kind == "number" and value.is_decimal and not value.is_single:
-            _warn_of_long_decimals(scope, value)
         return replace(scope.to(kind, value), column=None, is_day=False, order=())
 
     return write

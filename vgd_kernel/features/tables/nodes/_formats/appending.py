@@ -187,15 +187,18 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) 
         f"Column {quoted(name)} {difference}."
         for (name, column), (stored, rule) in zip(frame.items(), reading.rules.items(), strict=True)
         if column.count()
-        if (difference := _other_notation(kind_of(column), reading.frame[stored], rule, decimal))
+        if (difference := _other_notation(column, reading.frame[stored], rule, decimal))
     ]
     if guesses["footerRows"] != "0":
         warnings.append("The rows were appended below a total or a note. Remove it from the file.")
     return warnings
 
 
-def _other_notation(kind: str, stored: Any, rule: Rule, decimal: str) -> str:
+def _other_notation(new: Any, stored: Any, rule: Rule, decimal: str) -> str:
     """Return how the new cells of a column may be written differently from the file's."""
+    kind = kind_of(new)
+    if kind == rule.kind == "date" and hasattr(new.dtype, "tz") != hasattr(stored.dtype, "tz"):
+        return 'now has times with and without a time zone. Match them with "dates and text"'
     if kind == "number" and rule.doubt == "decimal":
         return (
             f'fits both decimal separators in the file. The new rows use "{decimal}"; check that '

@@ -86,6 +86,7 @@ _NOT_INTEGERS = (
     "is set to integer, but was read as floats, to keep numbers such as 1.5. Set its type to "
     "number, and round it in a formula if needed"
 )
+_DATED_VERSIONS = "may hold versions, but was read as dates. Set the column type to text or date"
 _KINDS = {"integer": "number", "float": "number", "day": "date"}
 _COMMA = (
     'was read with a decimal comma, so that a cell such as "10,20" is 10.2. Set "Decimal '
@@ -103,6 +104,7 @@ _VERSION_NAME = re.compile(
     r"(?:^|[\W_])(?:fw|firmware|software|release|revision|ver|build|os|api|sdk|python|kernel"
     r"|clause|paragraph|wbs)\W*$|version"
 )
+_IP_ADDRESS = r"^\s*[12]?\d?\d(\.[0-2]\d\d){3}\s*$"
 _AMOUNT_NAME = re.compile(r"(?i)price|preis|prix|cost|amount|betrag|total|sum|fee|rate|net|[€$£]")
 _ADVICE = {
     "decimal": (
@@ -215,6 +217,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             rule.caveat = rule.caveat or _COMMA
         if is_guessed and column.texts is not None:
             rule.caveat = rule.caveat or _ambiguity_caveat(column.texts, rule, options)
+            if rule.formats == ["%Y.%m.%d"] and is_version_name(column.name):
+                rule.caveat = rule.caveat or _DATED_VERSIONS
         _report(column.name, typed[column.name], reading)
     reading.notes += starmap(change_note, changed.items())
     _report_misfits(typed, cells, options, reading)
@@ -315,7 +319,12 @@ def _same_text_caveat(cells: Sequence[Any]) -> str:
 
 def _ambiguity_caveat(texts: Any, rule: Rule, options: Options) -> str:
     """Return a caveat if numbers may be lists of codes, or times with offsets may be ranges."""
-    if rule.kind == "number" and rule.thousands == "," and not options.decimal:
+    if rule.kind == "date" and any("%S" in x for x in rule.formats) and holds(texts, b":60"):
+        return "has leap seconds, which became the next second. Set the column type to text or date"
+    if rule.kind == "number" and rule.thousands == "." and not options.decimal:
+        if count(matches(texts, _IP_ADDRESS)) == count(matches(texts, r"\d")):
+            return "was read as numbers, but may hold IP addresses. Set its type to text or number"
+    elif rule.kind == "number" and rule.thousands == "," and not options.decimal:
         if count(matches(texts, r"^\s*\d{3}(,\d{3})*\s*$")) == count(matches(texts, r"\d")):
             return (
                 'was read as numbers, so "101,102" would be 101102, but it may hold lists. Set the '
@@ -542,7 +551,7 @@ def _of_kind(column: Column, forced: str, options: Options) -> TypedColumn:
     typed = _as_kind(column, kind, options)  # a conversion succeeds only if all cells agree
     is_sampled = len(sample) < len(column.texts) - column.texts.null_count
     if (
-        typed.rule.kind == "text"
+        typed.rule.kind in ("text", "duration")  # the latter takes 7:30 too
         and is_sampled
         and not (kind == "text" and _are_words(column.texts, sample))
     ):

@@ -374,6 +374,9 @@ def _columns(
         if any(column is None for column in columns):
             raise pa.ArrowInvalid("conversion error to a plain number")
         for name, values in zip(types, columns, strict=True):
+            first = pc.min(values) if pa.types.is_timestamp(values.type) else None
+            if first is not None and first.is_valid and pc.year(first).as_py() < 1000:
+                raise pa.ArrowInvalid("conversion error to a date, whose year may be mistyped")
             if name in styles and (own := spelling_styles(table[name], decimal)) is not None:
                 styles[name].append(own)
                 endings[name].append(float_endings(table[name], values))

@@ -110,6 +110,8 @@ def find_header(
 
 def _may_be_table(above: Sequence[Row], names: list[str], body: Sequence[Row]) -> bool:
     """Return whether the rows above a header may be more than titles, comments and labels."""
+    if any({*map(_name, row)} - {""} <= {*names} and filled(row)[1:] for row in above):
+        return True  # the header of a narrower block
     for at, row in enumerate(above):
         places = filled(row)
         if len(places) < 2 or text_of(row[places[0]]).rstrip().endswith(":"):
