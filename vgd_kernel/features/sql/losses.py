@@ -74,6 +74,8 @@ _OWN_TIME = rf"{_OWN_DAY}|(as|::) time(stamp)?\b|\btime ?zone\b"
 _CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
 _NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?:\(\d\))?(?: WITH(?:OUT)? TIME ZONE)?)(?=[\[,)])")
 _INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
+_RENAMES = re.compile(r" (from|join) \w+ (as )?(?!where|on|using|join|union)\w+ \( | \( table ")
+_TIME_LOSSES = ("drops the time", "drops the UTC", "drops fractions", "assumes the session")
 _UNCHECKED = (
     'Column "{}" may be stored as {}, which {}. If the SQL is meant to do this, CAST the stored '
     "value to that type."
@@ -185,17 +187,18 @@ def _unchecked_times(
         if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
             continue
         words, names = words_of(sql, dialect), columns.keys() & {source, *words_of(source, dialect)}
-        if not names and (source in ("", "?") or _INDIRECT.search(" ".join(words))):
-            names = {x for x in columns if not {x, "*", "?", "columns"}.isdisjoint(words)}
+        has_all = "*" in source.split()[-1:] or _RENAMES.search(text := " ".join(words))
+        if has_all or (not names and (source in ("", "?") or _INDIRECT.search(text))):
+            names = {
+                x for x in columns if has_all or not {x, "*", "?", "columns"}.isdisjoint(words)
+            }
             names -= {name for name, target in inserted if target}
         for name in sorted(names):
             texts = filter(_CLOCK.search, map(str, _leaves(_cells(columns[name], type))))
             effects = {
                 x.split(".")[0] for text in texts for x in _time_effects(text, type, dialect)
             }
-            for effect in sorted(
-                x for x in effects if x.startswith(("drops the time", "drops the UTC"))
-            ):
+            for effect in sorted(x for x in effects if x.startswith(_TIME_LOSSES)):
                 yield _UNCHECKED.format(name, type, effect)
 
 

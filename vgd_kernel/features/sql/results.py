@@ -147,8 +147,8 @@ class Fetched:
     def _long_decimals(self, dialect: str) -> Iterator[str]:
         """Yield the columns with fractions that a float would round, apart from quotients."""
         for at, name in enumerate(_distinct(self.columns) if isinstance(self.rows, list) else ()):
-            may_be_quotient = dialect == "postgresql" and "DECIMAL" not in "".join(
-                self.declared[at : at + 1]
+            may_be_quotient = dialect == "postgresql" and not re.search(
+                r"DECIMAL|\(", "".join(self.declared[at : at + 1])
             )
             scale = _QUOTIENT_SCALE if may_be_quotient else math.inf
             cells = _items(row[at] for row in self.rows)

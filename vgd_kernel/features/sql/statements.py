@@ -298,6 +298,8 @@ def _sources(words: Sequence[str]) -> Iterator[str]:
             in_from.pop()
         elif (before, word) == ("distinct", "from"):
             continue
+        elif before == "table" and words[0] in ("insert", "table", "with") and after != ".":
+            yield unquoted(word)
         elif word in _BEFORE_SOURCE or word in _AFTER_SOURCES:
             in_from[-1] = word in _BEFORE_SOURCE and before != "delete"
         elif is_expected and after not in (".", "("):
@@ -517,7 +519,9 @@ def _assigned(item: list[str]) -> Iterator[tuple[str, str]]:
 
 def _source(item: list[str]) -> str:
     """Return the name or expression in an item of a select list, without DISTINCT and an alias."""
-    item = item[item[:1] == ["distinct"] :]
+    if item[:3] == ["distinct", "on", "("]:
+        item = item[3 + sum(len(key) + 1 for key in _items(item[3:])) :]
+    item = item[item[:1] in (["distinct"], ["all"]) :]
     item = item[:1] if item[1:2] == ["as"] else item[:-2] if item[-2:-1] == ["as"] else item
     if item[1:] and not (item[0] == "$" and len(item) == 2):
         return " ".join(item)

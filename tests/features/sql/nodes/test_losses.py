@@ -716,3 +716,21 @@ def test_a_numeric_column_without_a_scale_is_named(stack, url):
     call(live, payload={})
     [line] = live.logs()
     assert 'depends on the values: "n".' in line.text
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("query", "type", "effect"),
+    [
+        ("SELECT DISTINCT ON (id, abs(id)) * FROM payload", "DATE", "time of day"),
+        ("SELECT ALL p.* FROM payload p", "DATE", "time of day"),
+        ("SELECT id, w FROM payload p(id, w)", "DATE", "time of day"),
+        ("TABLE payload", "DATE", "time of day"),
+        ("WITH x AS (SELECT id, v AS w FROM payload) FROM x", "TIMESTAMPTZ", "session's time zone"),
+    ],
+)
+def test_other_forms_of_a_query_are_checked(stack, query, type, effect):
+    desk = Desk(stack, engine="duckdb", setup=f"CREATE TABLE t (id INT, v {type})")
+    live = desk.start(f"INSERT INTO t {query}")
+    assert "error" not in call(live, payload=pd.DataFrame({"id": [1], "v": [NAIVE]}))
+    assert [effect in line.text for line in live.logs()] == [True]
