@@ -1316,3 +1316,30 @@ async def test_a_saving_join_warns_once_of_added_properties(make_palette, tmp_pa
         await flow.ask("f")
         await flow.ask("f")
     assert sum("only the data of messages" in line for line in flow.log) == bool(added)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("engine", ["", "this.x;"])
+@pytest.mark.parametrize("index", [61_234_567, 1_700_000_000])
+async def test_an_array_may_be_indexed_by_serial_numbers(
+    make_palette, tmp_path, caplog, engine, index
+):
+    code = f"""{engine} const a = flow.get('a') || []; a[{index}] = (a[{index}] || 0) + 1;
+      flow.set('a', a); return {{payload: `${{a[{index}]}} ${{a.length}}`}}"""
+    for _ in range(2):
+        saved = FilePersister(tmp_path / "state")
+        async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
+            for count in (1, 2):
+                assert (await flow.ask("f"))[0]["payload"] == f"{count} {index + 1}"
+    assert "Could not save 'a'" in caplog.text
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    "node", [{"type": "delay", "pauseType": "delayv"}, {"type": "trigger", "overrideDelay": True}]
+)
+async def test_a_wait_that_overflows_in_node_red_gets_a_warning(make_palette, node):
+    async with make_palette().run([node | {"id": "n"}]) as flow:
+        flow.run.send("n", {"delay": float("inf")})
+        await flow.until(lambda: flow.log)
+        assert "24.8 days" in flow.log[0]

@@ -116,3 +116,10 @@ class DepthReport:
 
     def now(self) -> None:
         self._ctx.status("blue", "dot", str(self._depth()))
+
+
+def warn_of_overflow(ctx: Context, wait_s: float) -> None:
+    """Warn of a wait that exceeds the 32-bit timers of Node.js."""
+    if wait_s >= 2**31 / 1000:
+        text = "A timer above 24.8 days waits here, but fires at once in Node-RED's runtime."
+        ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")

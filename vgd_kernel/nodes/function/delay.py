@@ -36,6 +36,7 @@ from vgd_kernel.nodes.function._delay_timing import (
     is_only,
     quietly_after,
     second_output,
+    warn_of_overflow,
 )
 
 _SECONDS = {
@@ -265,6 +266,7 @@ class Pause:
         return {"msg": item[0], "due": item[2]}
 
     def _hold(self, msg: Message, wait_s: float) -> None:
+        warn_of_overflow(self._ctx, wait_s)
         key = self._next
         self._next += 1
         timer = self._ctx.after(max(0.0, wait_s), self._release, key)

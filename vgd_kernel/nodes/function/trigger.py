@@ -39,7 +39,7 @@ from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.js.values import parse_float, to_text, truthy
 from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, raising
-from vgd_kernel.nodes.function._delay_timing import quietly_after
+from vgd_kernel.nodes.function._delay_timing import quietly_after, warn_of_overflow
 
 _TYPES = ("flow", "global", "str", "num", "bool", "json", "bin", "date", "env", "pay", "nul")
 _UNITS = {"ms": 0.001, "s": 1.0, "min": 60.0, "hr": 3600.0}
@@ -269,6 +269,7 @@ class Topics:
 
     def _arm(self, topic: str, running: _Running, wait_s: float) -> None:
         ctx, wait_s = self._ctx, max(0.0, wait_s)
+        warn_of_overflow(ctx, wait_s)
         match running.ends:
             case "end":
                 running.timer = ctx.after(wait_s, self._end, topic, running.msg)

@@ -26,6 +26,7 @@ import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.context import Scope
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.js.kinds import (
     ArrayValue,
     BigInt,
@@ -250,6 +251,10 @@ class Bridge:
             value = msgspec.json.decode(text)
         except msgspec.DecodeError:  # a lone surrogate
             value = json.loads(text)
+        except RecursionError:
+            raise ExpressionError(
+                "A value is nested too deeply. Keep it below 200 levels."
+            ) from None
         return self._revived(value, {}) if _MARK_BYTES in text else value
 
     def _revived(self, value: Any, known: dict[int, Any]) -> Any:

@@ -39,6 +39,7 @@ from vgd_kernel.model.runtime.folders import folder_of
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
 from vgd_kernel.model.telemetry.events import LoggedValue, LogLevel, status_arguments
+from vgd_kernel.nodes.function._delay_timing import warn_of_overflow
 from vgd_kernel.nodes.function._javascript.analysis import (
     MessageUse,
     Needs,
@@ -616,9 +617,7 @@ class JavaScriptFunction:
     def _start_timer(
         self, id: int, delay_ms: float, repeat: bool, may_send: bool, ends_itself: bool
     ) -> None:
-        if delay_ms >= 2**31:
-            text = "A timer above 24.8 days waits here, but fires at once in Node-RED's runtime."
-            self._ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")
+        warn_of_overflow(self._ctx, delay_ms / 1000)
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
         if repeat:

@@ -46,6 +46,13 @@ function isIrregular(array) {
   return !isDense && array.length <= MAX_BYTES;
 }
 
+/** Whether an array is indexed by serial numbers or times. Python would fill in all its holes. */
+const isSparse = value =>
+  Array.isArray(value) &&
+  value.length > 1e6 &&
+  !(value.length >>> 1 in value && value.length >>> 2 in value) &&
+  Object.keys(value).length < value.length / 16;
+
 const hasOwnText = value =>
   Object.hasOwn(value, 'toString') && typeof value.toString === 'function';
 
@@ -115,7 +122,7 @@ class Packer extends Writer {
     this.room(4);
     this.at += 4;
     try {
-      if (Array.isArray(value) && value.every(isScalar)) this.items(value, 0);
+      if (Array.isArray(value) && !isSparse(value) && value.every(isScalar)) this.items(value, 0);
       else this.value(value, 0);
       const size = this.at - start - 4;
       if (size > MAX_BYTES) throw tooMuch(`has ${size >>> 20} MB`, `${MAX_BYTES >> 20} MB`);
@@ -157,6 +164,8 @@ class Packer extends Writer {
     if (depth > MAX_DEPTH) throw tooMuch('is nested too deeply', `${MAX_DEPTH} levels`);
     this.seen.set(value, this.seen.size);
     if (typeof value !== 'object') return this.whole(value, String(value).slice(0, 1000));
+    if (isSparse(value))
+      return this.form(INSTANCE, this.lend(value), 'Array', null, null).properties(value, depth);
     if (Array.isArray(value))
       return isIrregular(value)
         ? this.form(ARRAY, value.length).properties(value, depth)

@@ -58,6 +58,12 @@ function isIrregular(array) {
   const keys = Object.keys(array);
   return keys.length !== array.length || (keys.length > 0 && keys.at(-1) !== `${keys.length - 1}`);
 }
+// An array that is indexed by serial numbers or times. The host would fill in all its holes.
+const isSparse = value =>
+  Array.isArray(value) &&
+  value.length > 1e6 &&
+  !(value.length >>> 1 in value && value.length >>> 2 in value) &&
+  Object.keys(value).length < value.length / 16;
 // A date that is invalid, or outside Python's years 1 to 9999.
 const isOddDate = value => isDate(value) && !(value > -62135510400000 && value < 253402214400000);
 const BUILT_IN =
@@ -118,6 +124,7 @@ const leaf = v =>
   isError(v) ||
   isOpaque(v);
 function container(value) {
+  if (isSparse(value)) return { ...value };
   if (isMap(value)) return Object.fromEntries(value);
   return isSet(value) || ArrayBuffer.isView(value) ? Array.from(value) : value;
 }
@@ -168,7 +175,7 @@ const kindOf = value =>
           ? typedName(value)
           : isDate(value)
             ? 'date'
-            : Array.isArray(value) || isPlain(value)
+            : (Array.isArray(value) && !isSparse(value)) || isPlain(value)
               ? null
               : 'instance';
 // Packs a special object: its contents (h), and its class (c, i) or, if it cannot be copied, a

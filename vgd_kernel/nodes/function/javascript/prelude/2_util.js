@@ -23,7 +23,7 @@ function clone(value, isMessage = false, seen = new Map()) {
   if (isMap(value))
     value.forEach((v, k) => out.set(clone(k, isMessage, seen), clone(v, isMessage, seen)));
   else if (isSet(value)) value.forEach(v => out.add(clone(v, isMessage, seen)));
-  else if (isMessage && Array.isArray(value)) {
+  else if (isMessage && Array.isArray(value) && !isSparse(value)) {
     for (let i = 0; i < value.length; i++) out[i] = clone(value[i], isMessage, seen);
     if (typeof value[0] === 'string' && Object.hasOwn(value, 'index'))
       Object.assign(out, { index: value.index, input: value.input });

@@ -18,6 +18,7 @@ function loses(value, seen = new Set()) {
   if (!isObject(value)) return ['function', 'symbol', 'bigint'].includes(typeof value);
   if (seen.has(value)) return false;
   seen.add(value);
+  if (isSparse(value)) return true;
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i++)
       if (!plain(value[i]) && loses(value[i], seen)) return true;
@@ -257,7 +258,7 @@ function exceeds(value, bytes) {
     else if (ArrayBuffer.isView(item) || isArrayBuffer(item)) bytes -= item.byteLength;
     else if (isObject(item) && !seen.has(item) && !isOpaque(item)) {
       seen.add(item);
-      const isIterable = Array.isArray(item) || isMap(item) || isSet(item);
+      const isIterable = (Array.isArray(item) && !isSparse(item)) || isMap(item) || isSet(item);
       bytes -= 16;
       for (const inner of isIterable ? item.values() : Object.values(item))
         if ((bytes -= 16) < 0) break;

@@ -25,7 +25,7 @@ class Version {
       if (leaf(waiting[i]) || ArrayBuffer.isView(waiting[i])) continue;
       const item = rawOf(waiting[i]);
       if (!this.add(item) && i) continue;
-      const isIterable = Array.isArray(item) || isMap(item) || isSet(item);
+      const isIterable = (Array.isArray(item) && !isSparse(item)) || isMap(item) || isSet(item);
       for (const inner of isIterable ? item.values() : Object.values(item)) {
         if (waiting.length >= budget) break;
         if (!plain(inner)) waiting.push(inner);
