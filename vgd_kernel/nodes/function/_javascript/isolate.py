@@ -492,8 +492,9 @@ class JavaScriptFunction:
                 deliveries.refuse(self._ctx.id, msg)
 
     def _close(self) -> Awaitable[None] | None:
-        with suppress(PlatformError):  # other runs are stopped on purpose
-            if self._timers.keys() & self._intervals and self._ctx.service(EndsWhenIdle):
+        if self._timers.keys() & self._intervals:
+            with suppress(PlatformError):  # other runs are stopped on purpose
+                self._ctx.service(EndsWhenIdle)
                 self._ctx.log(_CUT_INTERVAL, level="warn")
         try:
             if self._is_defined:
