@@ -44,7 +44,13 @@ def stored_time(database: Any, table: str, name: str) -> Any:
     query = f"SELECT t FROM ({first_rows}) WHERE t <> '' LIMIT 20"  # noqa: S608
     stored = [cell for (cell,) in database.execute(query).fetchall()]
     times = (cell for cell in stored if ISO_TIME.fullmatch(str(cell)))
-    return min(times, key=len, default=max(stored, key=lambda x: isinstance(x, str), default=None))
+    model = min(times, key=len, default=max(stored, key=lambda x: isinstance(x, str), default=None))
+    if time_format(model) == "iso" and len(str(model)) == len(DAY):  # add the separator of times
+        query = f"SELECT t FROM ({first_rows}) WHERE t GLOB '????-??-??[T ]*' LIMIT 1"  # noqa: S608
+        return str(model) + "".join(
+            cell[len(DAY)] for (cell,) in database.execute(query).fetchall()
+        )
+    return model
 
 
 def spelled_like(cell: Any, stored: Any) -> Any:

@@ -734,3 +734,12 @@ def test_other_forms_of_a_query_are_checked(stack, query, type, effect):
     live = desk.start(f"INSERT INTO t {query}")
     assert "error" not in call(live, payload=pd.DataFrame({"id": [1], "v": [NAIVE]}))
     assert [effect in line.text for line in live.logs()] == [True]
+
+
+@pytest.mark.parametrize("way", WAYS)
+@pytest.mark.parametrize("gap", ["T", " "])
+def test_times_beside_plain_days_keep_their_separator(way, gap, tmp_path):
+    cells = ["2024-01-01", f"2024-01-02{gap}09:00:00", pd.Timestamp("2024-01-02 10:00")]
+    assert not sqlite_warnings(tmp_path / "a.db", way, "TIMESTAMP", cells, 1)
+    with closing(sqlite3.connect(tmp_path / "a.db")) as database:
+        assert database.execute("SELECT max(v) FROM t").fetchone() == (f"2024-01-02{gap}10:00:00",)

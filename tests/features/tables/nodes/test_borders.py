@@ -6,9 +6,11 @@ from decimal import Decimal
 from pathlib import Path
 from urllib.parse import unquote
 
+import openpyxl
 import pandas as pd
 import pyarrow as pa
 import pytest
+from openpyxl.utils.datetime import CALENDAR_MAC_1904
 from pyarrow import parquet
 
 from vgd_kernel import Flow, col
@@ -661,3 +663,30 @@ def test_a_csv_append_warns_of_times_with_and_without_a_zone():
     new = pd.DataFrame({"at": [pd.Timestamp("2024-02-03 10:30Z")]})
     warnings = write(new, "a.csv", Style(appends=True), LocalPublishing(), Options())
     assert "with and without a time zone" in "".join(warnings)
+
+
+def test_merged_numbers_and_negative_times_in_a_workbook_get_a_warning():
+    book = openpyxl.Workbook()
+    book.epoch, sheet = CALENDAR_MAC_1904, book.active
+    for row in (["item", "shipping", "balance"], ["a", 100, -0.25], ["b", None, 0.75]):
+        sheet.append(row)
+    sheet["C2"].number_format = sheet["C3"].number_format = "h:mm"
+    sheet.merge_cells("B2:B3")
+    book.save("a.xlsx")
+    negative, merged = read_table("a.xlsx", Options()).warnings
+    assert "negative time" in negative
+    assert 'Merged numbers in "shipping"' in merged
+
+
+@pytest.mark.parametrize("orient", ["columns", "split"])
+@pytest.mark.parametrize("labels", [[0, 1], [2023, 2024]])
+def test_row_labels_in_json_are_not_dropped_silently(orient, labels):
+    data = pd.DataFrame({"v": [10, 20]}, labels).to_json(orient=orient).encode()
+    assert ["2024" in x for x in read_table(data, Options()).warnings] == [True] * bool(labels[0])
+
+
+@pytest.mark.parametrize("name", ["000000_0", "b.txt", "b.csv.1", "README.txt", "_SUCCESS"])
+def test_a_folder_names_the_data_files_that_it_skips(name):
+    for each in ("a.csv", name):
+        Path(each).write_text("n\n1\n")
+    assert (name in "".join(read_table(".", Options()).warnings)) == (name[0] in "0b")

@@ -171,6 +171,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
         rows = value["data"]  # pandas's "split"
         if isinstance(rows, list) and all(isinstance(row, list) for row in rows):
             reading.irregularity = "its column names are stored separately from its rows"
+            _report_labels(value.get("index"), reading)
             names = [text_of(name) for name in value["columns"]]
             names = unique_names(names + [""] * (max(map(len, rows), default=0) - len(names)))
             value = [dict(zip(names, row, strict=False)) for row in rows]
@@ -191,6 +192,15 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     shape = type(value[0]) if isinstance(value[0], dict | list) else dict
     at = next(at for at, row in enumerate(value) if not isinstance(row, shape))
     raise TableError(f"item {at + 1} of its list is {quoted(value[at])}; expected {_SHAPES}.")
+
+
+def _report_labels(labels: Any, reading: Reading) -> None:
+    """Warn of row labels, unless they only number the rows."""
+    if isinstance(labels, list) and any(str(x) != str(at) for at, x in enumerate(labels)):
+        reading.warnings.append(
+            f"Row labels such as {quoted(labels[-1])} were not read. To keep them, save the table "
+            "as a list of rows, with the labels as a column."
+        )
 
 
 def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> Any:
@@ -234,6 +244,7 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
         reading.irregularity = "it is an object of objects"
         if all(key.isdigit() for key in items[0]):  # what pandas writes by default
             keys = dict.fromkeys(key for item in items for key in item)
+            _report_labels(list(keys), reading)
             return [{name: cells.get(key) for name, cells in value.items()} for key in keys]
         name = unique_names([*{key for row in items for key in row}, "key"])[-1]
         return [{name: key, **row} for key, row in value.items()]

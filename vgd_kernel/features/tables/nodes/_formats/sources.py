@@ -48,6 +48,9 @@ MAX_BYTES = 4 * 2**30
 MAX_FILES = 10_000
 TIMEOUT_S = 60
 
+_MAY_BE_DATA = re.compile(
+    r"(?i)(?![.~]|readme|notes|licen)(?:[^._][^.]*\d|.+\.(?:txt|dat|(?:csv|parquet)(?:\.\d+|\.zst)?))"
+)
 _DELTA_LAKE = (
     "The folder is a Delta Lake table, whose log is not read, so the rows may include deleted and "
     "replaced ones. Export the table to plain Parquet first."
@@ -194,11 +197,15 @@ def _folder_tables(
     folder: Path | str, top_level: Iterable[str], inner: Iterable[str]
 ) -> tuple[list[str], tuple[str, ...]]:
     """Return the tables in a folder's partitions, or else its own; and warnings."""
+    top_level = list(top_level)
     own, relatives = _tables(top_level), {name: relative_path(name, folder) for name in inner}
     names = _tables(name for name in relatives if is_partitioned(relatives[name]))
     strays = [PurePath(name).name for name in own if suffix_of(name) != ".txt"]
     unread = (PurePath(relatives[name]).as_posix() for name in relatives.keys() - names)
     strays += sorted(each for each in unread if not re.search(r"/[._]|\.(md|txt)$", each))
+    others = (PurePath(name).name for name in set(top_level).difference(own))
+    if not names and (skipped := sorted(filter(_MAY_BE_DATA.fullmatch, others))):
+        return own, (f"Skipped in the folder: {listed(skipped)}. Choose the files by a pattern.",)
     if not (names and strays):
         return names or own, ()
     return names, (

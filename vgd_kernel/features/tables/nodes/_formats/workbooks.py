@@ -7,6 +7,7 @@ import html
 import re
 import zipfile
 from collections.abc import Iterator
+from datetime import datetime, time
 from pathlib import Path
 from typing import Any
 
@@ -30,9 +31,12 @@ MAX_CELLS = 50_000_000
 _CURRENCY = re.compile(r"(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$")
 """A symbol in a number format; ``[$-409]`` only names a locale."""
 
+_NEGATIVE = "A negative time such as -6:00 was read as 18:00. Format such cells as [h]:mm."
+
 _DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
     "zeros": re.compile(rb'formatCode="00+"'),
+    "1904": re.compile(rb'date1904="(?:1|true)"'),
     "formula": re.compile(
         rb'<c r="\w+"(?: s="\d+")?(?: t="n")?><f>[^<]*</f>(?:</c>|<v ?/>|<v></v>)'
     ),
@@ -97,11 +101,19 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         )
     _restore(path, sheet.name, rows, reading)
     header = find_header(rows, options, reading, merges)
+    repeated = set[str]()
     for (top, left), (bottom, _) in merges:
         for below in rows[top + 1 : bottom + 1] if top >= header.end else ():
             if left < len(below):  # a cell that spans rows is the value of each
                 below[left] = rows[top][left]
                 reading.irregularity = "it has cells merged across rows"
+                if type(below[left]) in (int, float):
+                    repeated.update(x or f"column {left + 1}" for x in header.names[left:][:1])
+    if repeated := repeated - options.types.keys():
+        reading.warnings.append(
+            f"Merged numbers in {listed(sorted(repeated))} are repeated in each of their rows, so "
+            "sums count them several times. Unmerge them, or set the column type to confirm this."
+        )
     cells = cells_of(rows, header, options, reading)
     for column in cells.columns:
         if column.values is not None and column.values.type == pa.float64():
@@ -118,7 +130,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
     marks: set[str] = set()
     with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
         for part in archive.namelist():
-            if re.fullmatch(r"xl/(styles|worksheets/[^/]*)\.xml", part):
+            if re.fullmatch(r"xl/(styles|workbook|worksheets/[^/]*)\.xml", part):
                 xml = archive.read(part)
                 marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
                 if part == "xl/styles.xml":
@@ -145,6 +157,9 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                 if isinstance(cell.value, int | float):
                     own = currencies.setdefault(cell.column_letter, set())
                     own.update(_CURRENCY.findall(cell.number_format))
+                is_clock = isinstance(cell.value, datetime) and isinstance(row[at], time)
+                if is_clock and cell.value < book.epoch and _NEGATIVE not in reading.warnings:
+                    reading.warnings.append(_NEGATIVE)
                 if cell.data_type == "e":
                     row[at] = cell.value
                 elif type(cell.value) is int and re.fullmatch("00+", cell.number_format):
