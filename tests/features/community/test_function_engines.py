@@ -1343,3 +1343,16 @@ async def test_a_wait_that_overflows_in_node_red_gets_a_warning(make_palette, no
         flow.run.send("n", {"delay": float("inf")})
         await flow.until(lambda: flow.log)
         assert "24.8 days" in flow.log[0]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("value", ["Object.assign(new Error(text), {code: 1})", "{f: String}"])
+async def test_a_saving_filter_passes_errors_and_warns_of_functions(make_palette, tmp_path, value):
+    code = f"return [['a', 'b', 'c'].map(text => ({{payload: {value}}}))]; this.x"
+    entries = [
+        FUNCTION | {"func": code, "wires": [["r"]]},
+        {"id": "r", "type": "rbe", "wires": [["out"]]},
+    ]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        assert len(await flow.ask("f")) == 3
+    assert sum("two functions" in line for line in flow.log) == ("String" in value)

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from functools import cache, partial
 from typing import Annotated, Any, ClassVar, Literal
 
 from pydantic import Field
@@ -21,6 +22,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
+from vgd_kernel.model.js.kinds import ErrorValue, Lent
 from vgd_kernel.model.js.values import (
     in_order,
     parse_float,
@@ -32,6 +34,7 @@ from vgd_kernel.model.js.values import (
 )
 from vgd_kernel.model.values.typed_inputs import compile_input
 
+_NO_IDENTITY = "It cannot tell whether two functions or handles are the same. Compare only data."
 _BINARY = (bytes, bytearray)
 
 
@@ -119,7 +122,10 @@ class Rbe(Node):
         get = compile_input(self.property, "msg", ctx)
         get_topic = compile_input(self.topi, "msg", ctx)
         previous: dict[str, Any] = ctx.state.setdefault("previous", {})
-        passes = self._changed if self.func in ("rbe", "rbei") else self._band
+        warn = cache(partial(ctx.log, _NO_IDENTITY, level="warn"))
+        passes: Callable[..., bool | None] = (
+            partial(self._changed, warn) if self.func in ("rbe", "rbei") else self._band
+        )
         apart, send = self.septopics, ctx.send
 
         def read(getter: Any, msg: Message) -> Any:
@@ -147,17 +153,20 @@ class Rbe(Node):
 
         return receive
 
-    def _changed(self, previous: dict[str, Any], key: str, value: Any) -> bool:
+    def _changed(
+        self, warn: Callable[[], None], previous: dict[str, Any], key: str, value: Any
+    ) -> bool:
         known = key in previous or self.func != "rbei"
         before = previous.get(key, UNDEFINED)
         if type_name(value) == "object":
             if type_name(before) != "object":
                 before = previous[key] = {}
-            equal = same(value, before)
+            equal = same(value, before, warn)
         else:
             equal = strict_equal(value, before)
         if not equal:
-            previous[key] = clone_value(value)
+            # Node-RED's clone of an error is an empty object
+            previous[key] = {} if isinstance(value, ErrorValue) else clone_value(value)
         return known and not equal
 
     def _band(self, previous: dict[str, Any], key: str, value: Any) -> bool | None:
@@ -180,7 +189,7 @@ class Rbe(Node):
         return sends
 
 
-def same(left: Any, right: Any) -> bool:
+def same(left: Any, right: Any, on_doubt: Callable[[], None] = lambda: None) -> bool:
     """Return whether two values are deeply equal.
 
     Numbers are equal to numbers only. Dates have no keys of their own, so any two are the same,
@@ -188,6 +197,8 @@ def same(left: Any, right: Any) -> bool:
     """
     if strict_equal(left, right):
         return True
+    if isinstance(left, Lent) and isinstance(right, Lent):
+        on_doubt()
     if left is None or right is None:
         return False
     if isinstance(left, list) or isinstance(right, list):
@@ -195,14 +206,16 @@ def same(left: Any, right: Any) -> bool:
             isinstance(left, list)
             and isinstance(right, list)
             and len(left) == len(right)
-            and all(same(one, two) for one, two in zip(left, right, strict=True))
+            and all(same(one, two, on_doubt) for one, two in zip(left, right, strict=True))
         )
     if isinstance(left, _BINARY) or isinstance(right, _BINARY):
         return isinstance(left, _BINARY) and isinstance(right, _BINARY) and left == right
     if type_name(left) != "object" or type_name(right) != "object":
         return False
     one, two = _items(left), _items(right)
-    return one.keys() == two.keys() and all(same(value, two[key]) for key, value in one.items())
+    return one.keys() == two.keys() and all(
+        same(value, two[key], on_doubt) for key, value in one.items()
+    )
 
 
 def _items(value: Any) -> Mapping[Any, Any]:

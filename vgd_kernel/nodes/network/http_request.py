@@ -288,7 +288,11 @@ class Requester:
         return HttpCall(
             method.upper(),
             url,
-            {name: self._header_text(name, value) for name, value in headers.items()},
+            {
+                name: self._header_text(name, value)
+                for name, value in headers.items()
+                if not (isinstance(value, list) and not value)
+            },
             body,
             {name: self._header_text("Cookie", value) for name, value in cookies.items()},
             self._timeout(msg),
@@ -324,6 +328,11 @@ class Requester:
                 f'The header "{name}" has a character that Node-RED rejects. '
                 "Encode the value, for example with encodeURIComponent.",
                 level="warn",
+            )
+        elif isinstance(value, list) and value[1:] and name not in self._invalid_headers:
+            self._invalid_headers.add(name)
+            self._ctx.log(
+                f'The values of the header "{name}" are sent in one line, unlike in Node-RED.'
             )
         return to_utf8(text).decode()
 

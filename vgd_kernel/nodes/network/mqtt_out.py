@@ -143,7 +143,7 @@ class MqttOut(Node):
         qos = _QOS.get(requested) if type(requested) in (str, int) else None
         if qos is None:
             number = parse_float(requested)
-            qos = int(number) if number in (0, 1, 2) else 0
+            qos = int(number) if 0 <= number < 3 else 0
         msg["qos"] = qos
         retain = self.retain or msg.get("retain", False)
         msg["retain"] = retain is True or retain == "true"

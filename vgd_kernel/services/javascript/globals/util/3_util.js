@@ -217,6 +217,8 @@ const buffer = {
   Buffer,
   SlowBuffer: Buffer.allocUnsafeSlow,
   constants: { MAX_LENGTH: Number.MAX_SAFE_INTEGER, MAX_STRING_LENGTH: 536870888 },
+  isAscii: input => Buffer.from(input).every(byte => byte < 128),
+  isUtf8: input => Buffer.from(Buffer.from(input).toString()).equals(Buffer.from(input)),
   kMaxLength: Number.MAX_SAFE_INTEGER,
   INSPECT_MAX_BYTES: 50,
   atob: value => Buffer.from(value, 'base64').toString('latin1'),
