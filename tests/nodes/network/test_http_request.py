@@ -337,3 +337,14 @@ async def test_a_closed_connection_has_the_text_of_nodejs(open_flow: OpenFlow) -
             flow.run.send("ask", {"payload": 1})
             (caught,) = await flow.received()
     assert caught["error"]["message"] == "RequestError: socket hang up"
+
+
+@pytest.mark.asyncio
+async def test_an_empty_list_is_no_header_and_a_longer_one_is_logged(open_flow):
+    at = free_port()
+    code = "const h = msg.req.headers; msg.payload = ['a' in h, h.b]; return msg;"
+    entries = [*served(code), ask(f"http://127.0.0.1:{at}/x", ret="obj")]
+    async with open_flow(*entries, http_port=at) as flow:
+        flow.run.send("ask", {"headers": {"a": [], "b": [1, 2]}})
+        assert (await flow.received(1))[0]["payload"] == [False, "1,2"]
+    assert 'header "b" are sent in one line' in "".join(flow.logs("info"))
