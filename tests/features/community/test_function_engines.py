@@ -1356,3 +1356,25 @@ async def test_a_saving_filter_passes_errors_and_warns_of_functions(make_palette
     async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
         assert len(await flow.ask("f")) == 3
     assert sum("two functions" in line for line in flow.log) == ("String" in value)
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("name", ["pathname", "own"])
+@pytest.mark.parametrize("type", ["rbe", "trigger"])
+async def test_a_saving_node_names_an_inherited_property(make_palette, tmp_path, type, name):
+    path = f"payload.{name}"
+    fields = {"property": path} if type == "rbe" else {"op1": "{{" + path + "}}", "op1type": "str"}
+    code = "return {payload: Object.assign(Object.create({pathname: 1}), {own: 1})}"
+    node = {"id": "n", "type": type, "wires": [["out"]], **fields}
+    entries = [FUNCTION | {"func": code, "wires": [["n"]]}, node]
+    async with make_palette().run(entries, persister=FilePersister(tmp_path / "state")) as flow:
+        await flow.ask("f")
+    assert sum(f'inherited property "{name}"' in line for line in flow.log) == (name != "own")
+
+
+@pytest.mark.asyncio
+async def test_a_template_calls_the_methods_of_a_functions_values(make_palette):
+    template = {"id": "n", "type": "template", "template": "{{#payload}}{{join}};{{/payload}}"}
+    function = FUNCTION | {"func": "return {payload: [[1, 2], [3]]}", "wires": [["n"]]}
+    async with make_palette().run([function, template | {"wires": [["out"]]}]) as flow:
+        assert (await flow.ask("f"))[0]["payload"] == "1,2;3;"

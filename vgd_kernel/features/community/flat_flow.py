@@ -8,6 +8,7 @@ as a change. This module does no I/O.
 from __future__ import annotations
 
 import hashlib
+import re
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -105,10 +106,19 @@ def _hosted(entry: Entry, mark: Mapping[str, Any]) -> Entry:
 def _stand_in(entry: Entry, hosted: Mapping[str, Entry]) -> Entry:
     mark = {"type": entry["type"], "isRemote": True, "canWait": entry["type"] == "debug"}
     mark |= {"clones": sends_clones(entry), "isInPlace": changes_in_place(entry)}
+    if entry["type"] in ("join", "rbe", "sort", "split", "trigger"):
+        mark["names"] = _property_names(entry)
     if entry["type"] == STATUS_TYPE and entry["z"] in hosted:
         mark["isRemote"] = False
     own = {"id": entry["id"], "type": _STAND_IN, "name": entry.get("name", ""), "_vgd": mark}
     return own | _place(entry)
+
+
+def _property_names(entry: Entry) -> list[str]:
+    """Return the words in a node's paths and templates."""
+    paths = [entry.get(x) or "" for x in ("key", "msgKey", "property", "seqKey", "topi", "topic")]
+    paths += re.findall(r"{{([^{}]*)}}", f"{entry.get('op1')} {entry.get('op2')}")
+    return sorted({word for path in paths for word in re.findall(r"\w+", str(path))})
 
 
 def _place(entry: Entry) -> Entry:

@@ -83,6 +83,7 @@ _ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*
 _SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
 _INHERITED = re.compile(
     r"""[.'"](?:constructor|hasOwnProperty|toString|valueOf|__proto__)\b(?!\()"""
+    r"|{{[{&\s]*(?:join|pop|reverse|shift|trim|to(?:Fixed|\w*Case|\w*String))\s*}}"
 )
 _EMULATED = "it runs in an emulation, where that may give another result"
 _NO_SANDBOX = "that object lacks msg, node and env, and getters become constants in messages"

@@ -12,6 +12,8 @@ const [ENTRY_BYTES, REQUEST_BYTES] = [1024, 8192];
 /** The nodes that send the very message that they hold. */
 const HOLDERS = new Set(['batch', 'delay', 'sort']);
 const STORING = new Set([...HOLDERS, 'join', 'trigger']);
+const COPIED_NAMES = new Set(['length', 'message', 'name', 'size']);
+const COPY_FIRST = 'If it needs that, put the value in a plain property first.';
 const ONLY_DATA =
   'It saves only the data of messages. Getters, freezing, offsets of views, and properties added ' +
   'to dates or buffers are lost in a join or at a restart. Send plain objects instead.';
@@ -30,23 +32,40 @@ const partsOf = (msg, visit) =>
 const changedKeys = (now, sent) =>
   Object.keys({ ...now, ...sent }).filter(key => !Object.is(now[key], sent[key]));
 
-/** Return a visitor that warns once if a node stores an object that is more than its data. */
-function lossCheck(node) {
-  if (node.hasLosses || !STORING.has(node.type)) return undefined;
-  return object => {
-    const isHandle = Object.getOwnPropertySymbols(object).length > 0;
-    if (node.hasLosses || isHandle || !Object.getPrototypeOf(object) || isRestorable(object))
-      return;
-    node.hasLosses = true;
-    border.notify('log', node.id, 'warn', ONLY_DATA);
-  };
+/** Whether a property is a method, or is inherited and so missing from Python's copy. */
+const isHidden = (object, name) =>
+  Object.hasOwn(object, name)
+    ? typeof object[name] === 'function'
+    : name in object && !COPIED_NAMES.has(name);
+
+const isMoreThanData = object =>
+  !Object.getOwnPropertySymbols(object).length &&
+  Object.getPrototypeOf(object) &&
+  !isRestorable(object);
+
+function warnOnce(node, text) {
+  if (!(node.losses ??= new Set()).has(text)) border.notify('log', node.id, 'warn', text);
+  node.losses.add(text);
 }
+
+/** Return a visitor that warns if a node reads by these names, or stores, what a copy lacks. */
+const lossCheck = (node, names) => object => {
+  const name = names.find(each => isHidden(object, each));
+  if (name)
+    warnOnce(
+      node,
+      `It gets copies, which lack the method or inherited property "${name}". ${COPY_FIRST}`
+    );
+  if (STORING.has(node.type) && !node.losses?.has(ONLY_DATA) && isMoreThanData(object))
+    warnOnce(node, ONLY_DATA);
+};
 
 /** The routes name the nodes that in Node-RED get its objects, clones of them, or the message. */
 function remember(msg, routes, visit) {
   const { receivers, ofClones } = routes;
   const parts = partsOf(msg, visit);
   const sent = dataOf(msg);
+  visit?.(sent);
   const clones = ofClones.length > receivers.length && parts.length ? clone(sent) : undefined;
   let size = parts.reduce((sum, part) => sum + part.size, msg.req ? REQUEST_BYTES : ENTRY_BYTES);
   for (const value of Object.values(sent)) size += typeof value === 'string' ? value.length : 0;

@@ -63,7 +63,7 @@ function cross(node, notify, call, msg, receiver) {
       originals.remember(
         msg,
         routes,
-        receiver[WIRED].isRemote ? originals.lossCheck(receiver) : undefined
+        receiver[WIRED].isRemote ? originals.lossCheck(receiver, receiver[WIRED].names) : undefined
       );
     }
   } catch (error) {
@@ -174,6 +174,7 @@ class WiredNode extends HopTracker {
     this.start = mark.start;
     this.returns = Boolean(mark.returns);
     this.readsPython = Boolean(mark.readsPython);
+    this.names = mark.names ?? [];
     this.canWait = Boolean(mark.canWait);
     this.clones = Boolean(mark.clones);
     this.isInPlace = Boolean(mark.isInPlace);
