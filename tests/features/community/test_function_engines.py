@@ -55,6 +55,7 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     [
         ("return msg", "All JavaScript functions run on the Python engine."),
         ("msg.payload = 90n", "uses the BigInt `90n`."),
+        ("msg.a = JSON.parse(msg.a, (k, v) => flow.get(k))", "with a reviver"),
         ("const s = []; s.mode = 1", "uses an assignment to `.mode`"),
         ("msg.at = Object.assign(new Date(0), {zone: 1})", "uses an assignment to"),
     ],

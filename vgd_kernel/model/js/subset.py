@@ -521,6 +521,8 @@ class Effects:
             raise UnprovenError(name, "`{}()` on an object of a message or context")
         arguments = self._list(")")
         callbacks = frozenset(each for each in arguments if each.startswith("function"))
+        if callbacks and name == "JSON.parse":
+            raise UnprovenError(name, "`{}()` with a reviver")
         arguments -= callbacks
         inner = self.members(owner) | self._inspect(arguments)
         results = self._invoke(callbacks, SCALAR)
