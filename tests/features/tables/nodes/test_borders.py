@@ -588,7 +588,7 @@ def test_a_header_that_resembles_the_rows_gets_a_warning(first, warns):
 
 
 @pytest.mark.parametrize("nest", [lambda x: [x], lambda x: {"at": x}])
-@pytest.mark.parametrize("zones", [(None, "Asia/Tokyo"), ("UTC", None), ("UTC", "Asia/Tokyo")])
+@pytest.mark.parametrize("zones", [(None, "Asia/Tokyo"), ("UTC", None)])
 def test_an_append_refuses_nested_times_of_another_zone(nest, zones):
     old, new = (pa.table({"v": [nest(pd.Timestamp("2024-01-01", tz=x))]}) for x in zones)
     parquet.write_table(old, "a.parquet")
@@ -690,3 +690,40 @@ def test_a_folder_names_the_data_files_that_it_skips(name):
     for each in ("a.csv", name):
         Path(each).write_text("n\n1\n")
     assert (name in "".join(read_table(".", Options()).warnings)) == (name[0] in "0b")
+
+
+@pytest.mark.parametrize("nest", [lambda x: [x], lambda x: {"at": x}])
+def test_an_append_keeps_the_instants_of_nested_times(nest):
+    cells = [nest(pd.Timestamp("2024-01-01", tz=zone)) for zone in ("UTC", "Asia/Tokyo")]
+    parquet.write_table(pa.table({"v": cells[:1]}), "a.parquet")
+    new = from_arrow(pa.table({"v": cells[1:]}))
+    warnings = write(new, "a.parquet", Style(appends=True), LocalPublishing(), Options())
+    assert "not their local times" in warnings[0]
+    assert parquet.read_table("a.parquet")["v"].to_pylist() == cells
+
+
+@pytest.mark.parametrize("mask", [r"00000\-0000", "000-00-0000", r"\(000\)\ 000000"])
+def test_a_code_format_keeps_leading_zeros(mask):
+    book = openpyxl.Workbook()
+    for row in (["name", "zip"], ["a", 21341234]):
+        book.active.append(row)
+    book.active["B2"].number_format = mask
+    book.save("a.xlsx")
+    assert read_table("a.xlsx", Options()).frame["zip"].tolist() == ["021341234"]
+
+
+@pytest.mark.parametrize("text", ["[ROW, ROW]", "ROW\nROW"])
+def test_a_repeated_json_key_gets_one_warning(text):
+    data = text.replace("ROW", '{"a": 1, "a": 2, "b": 3, "b": 3}').encode()
+    assert ['the key "a"' in x for x in read_table(data, Options()).warnings] == [True]
+
+
+def test_the_schema_of_a_json_table_is_not_its_rows():
+    data = pd.DataFrame({"a": [1], "b": [2]}).to_json(orient="table", index=False).encode()
+    assert read_table(data, Options()).frame.to_dict("list") == {"a": [1], "b": [2]}
+
+
+@pytest.mark.parametrize("labels", [range(2), range(2023, 2025), [7, 4]])
+def test_an_unnamed_index_in_parquet_is_logged(labels):
+    pd.DataFrame({"v": [1, 2]}, labels).to_parquet("a.parquet")
+    assert ("unnamed" in "".join(read_table("a.parquet", Options()).notes)) == bool(labels[0])

@@ -103,9 +103,23 @@ def cast_exactly(cells: Any, kind: Any) -> Any:
     return None
 
 
+def _zones_in(kind: Any) -> list[str]:
+    """Return the zone of each date or timestamp in a type; "" stands for none."""
+    return sorted(re.findall(r"(?:timestamp|date)\d*\[\w+(.*?)]", str(kind)))
+
+
 def _changes_nested_zones(*kinds: Any) -> bool:
-    new, old = (sorted(re.findall(r"(?:timestamp|date)\d*\[\w+(.*?)]", str(x))) for x in kinds)
+    new, old = map(_zones_in, kinds)
     return bool(kinds[0].num_fields and new and old and any(new + old)) and new != old
+
+
+def _in_zones_of(cells: Any, kind: Any) -> Any:
+    """Return nested times in the zones of a type; None if an instant or another value changes."""
+    if _zones_in(cells.type).count("") == _zones_in(kind).count(""):
+        with suppress(pa.ArrowException):
+            cast = cells.cast(kind)
+            return cast if cast.cast(cells.type) == cells else None
+    return None
 
 
 def _family(kind: Any) -> tuple[str, bool]:
@@ -115,14 +129,19 @@ def _family(kind: Any) -> tuple[str, bool]:
 def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format: str) -> list[str]:
     """Add rows in the types of the file, where no value changes; warn of the rest."""
     frame = in_order_of(frame, list(before.columns)).set_axis(before.columns, axis=1)
-    schema = to_arrow(before).schema
+    schema, warnings = to_arrow(before).schema, []
     for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):
         if cells.null_count < len(cells) and _changes_nested_zones(cells.type, kind):
-            raise ValueError(
-                f"the nested times of column {quoted(name)} have another time zone in the file. "
-                "Convert them in a Python node, or choose another file"
-            )
-        if (order := declared_order(before[name].dtype)) and not declared_order(frame[name].dtype):
+            text = f"nested times of column {quoted(name)} have another time zone in the file"
+            if (cast := _in_zones_of(cells, kind)) is None:
+                raise ValueError(
+                    f"the {text}. Convert them in a Python node, or choose another file"
+                )
+            warnings.append(f"The {text}. They keep their instants, but not their local times.")
+            frame[name] = from_arrow(pa.table({"": cast}))[""].array
+        elif (order := declared_order(before[name].dtype)) and not declared_order(
+            frame[name].dtype
+        ):
             if frame[name].dropna().isin(order).all():
                 frame[name] = frame[name].astype(object).astype(before[name].dtype)
         elif kind.num_fields and cells.type == kind:  # which Python's lists and dicts have too
@@ -130,7 +149,6 @@ def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format:
         elif cells.type != kind and (cast := cast_exactly(cells, kind)) is not None:
             frame[name] = from_arrow(pa.table({"": cast}))[""].array
     write_arrow(both := with_string_types(_concatenate(before, frame), [before]), path, format)
-    warnings = []
     for name in before.columns:
         *orders, result = (declared_order(each[name].dtype) for each in (before, frame, both))
         warnings += order_warnings(name, orders, result)

@@ -208,8 +208,18 @@ def _read_arrow(source: Source, format: str, options: Options, reading: Reading)
     if any(name is not None for name in frame.index.names):
         reading.arguments["has_index"] = True
         frame = frame.reset_index(drop=bool(set(frame.index.names) & set(frame.columns)))
+    elif any(map(_has_labels, (table.schema.pandas_metadata or {}).get("index_columns", ()))):
+        reading.notes.append(
+            "The file's unnamed pandas index is not a column, so it will not be written. If it "
+            "holds data, name it before saving the file."
+        )
     convert_columns(frame, frame.columns, options, reading)
     return frame
+
+
+def _has_labels(index: Any) -> bool:
+    """Return whether an index in pandas's metadata is more than the positions of the rows."""
+    return not isinstance(index, dict) or (index.get("start"), index.get("step")) != (0, 1)
 
 
 def utc_times(footer: Any) -> list[str]:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import re
 import sqlite3
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from decimal import Decimal
 from functools import partial
@@ -120,14 +120,33 @@ def _float_or_spelling(text: str) -> float | str:
     return text if _TRAILING_ZERO.search(text) else _float_or_digits(text)
 
 
+def _decoder(real: Any, reading: Reading) -> Callable[[str], Any]:
+    """Return a JSON parser that warns of each key that has several values in one object."""
+    repeated = set[str]()
+
+    def to_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        result = dict(pairs)
+        for key, value in pairs if len(result) < len(pairs) else ():
+            if key not in repeated and value is not result[key] and value != result[key]:
+                repeated.add(key)
+                reading.warnings.append(
+                    f"An object repeats the key {quoted(key)}, and only its last value was read. "
+                    "Give each value its own key."
+                )
+        return result
+
+    return json.JSONDecoder(parse_float=real, object_pairs_hook=to_object).decode
+
+
 def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
     if not text.strip():
         return _cells([], options, reading)
+    decode = _decoder(real, reading)
     try:
         if reading.guesses["format"] != "jsonl" or text.lstrip().startswith("["):
             reading.guesses["format"] = "json"
             try:
-                return _cells(json.loads(text, parse_float=real), options, reading)
+                return _cells(decode(text), options, reading)
             except json.JSONDecodeError as error:
                 if error.msg != "Extra data" or text.lstrip()[0] != "{":
                     raise TableError(
@@ -135,7 +154,7 @@ def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
                         f"({error.msg}). Fix the file."
                     ) from None
         reading.guesses["format"] = "jsonl"
-        lines = dict(_lines(text, real, options, reading))
+        lines = dict(_lines(text, decode, options, reading))
         if not lines:
             raise TableError("no line contains a JSON object; expected one object per line.")
         return _of_objects(list(lines.values()), list(lines), options, reading)
@@ -145,8 +164,8 @@ def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
         ) from None
 
 
-def _lines(text: str, real: Any, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
-    broken, decode = list[int](), json.JSONDecoder(parse_float=real).decode
+def _lines(text: str, decode: Any, options: Options, reading: Reading) -> Iterator[tuple[int, Any]]:
+    broken: list[int] = []
     first: dict[int, list[str]] = {}
     for number, line in enumerate(text.split("\n" if "\n" in text else "\r"), 1):
         if line.strip():
@@ -207,6 +226,8 @@ def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> A
     """Return the configured list of rows, or else the longest list, or else the object's rows."""
     tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
     likely = [key for key, (path, rows) in tables.items() if rows or _ROW_KEYS.issuperset(path)]
+    if likely == ["schema.fields", "data"]:  # Table Schema, as pandas writes it
+        likely = ["data"]
     reading.sheets = list(tables)
     if not likely and options.sheet not in tables:
         rows = _rows_of(value, reading)

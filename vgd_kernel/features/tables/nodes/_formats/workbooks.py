@@ -31,11 +31,14 @@ MAX_CELLS = 50_000_000
 _CURRENCY = re.compile(r"(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$")
 """A symbol in a number format; ``[$-409]`` only names a locale."""
 
+_CODE_FORMAT = re.compile(r'(?:\\?\()?00+(?:(?:\\[-./ )]|[- )]|"[-./ ]")+0+)*')
+"""A number format that pads with zeros, such as ``00000`` or ``00000-0000``."""
+
 _NEGATIVE = "A negative time such as -6:00 was read as 18:00. Format such cells as [h]:mm."
 
 _DROPPED_CONTENT = {
     "error": re.compile(rb' t="e"'),
-    "zeros": re.compile(rb'formatCode="00+"'),
+    "zeros": re.compile(rb'formatCode="(?:\\?\()?00'),
     "1904": re.compile(rb'date1904="(?:1|true)"'),
     "formula": re.compile(
         rb'<c r="\w+"(?: s="\d+")?(?: t="n")?><f>[^<]*</f>(?:</c>|<v ?/>|<v></v>)'
@@ -109,8 +112,8 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
                 reading.irregularity = "it has cells merged across rows"
                 if type(below[left]) in (int, float):
                     repeated.update(x or f"column {left + 1}" for x in header.names[left:][:1])
-    if repeated := repeated - options.types.keys():
-        reading.warnings.append(
+    if repeated:
+        (reading.warnings if repeated - options.types.keys() else reading.notes).append(
             f"Merged numbers in {listed(sorted(repeated))} are repeated in each of their rows, so "
             "sums count them several times. Unmerge them, or set the column type to confirm this."
         )
@@ -162,8 +165,8 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                     reading.warnings.append(_NEGATIVE)
                 if cell.data_type == "e":
                     row[at] = cell.value
-                elif type(cell.value) is int and re.fullmatch("00+", cell.number_format):
-                    row[at] = str(cell.value).zfill(len(cell.number_format))
+                elif type(cell.value) is int and _CODE_FORMAT.fullmatch(cell.number_format):
+                    row[at] = str(cell.value).zfill(cell.number_format.count("0"))
                 else:
                     continue
                 reading.irregularity = (
