@@ -23,14 +23,16 @@ async def restart_without(
     await deployments.set_desired(name, running=False)
     deleted, offline = list[StateKey](), set[str]()
     online = {link.card.name for link in controller.links.values()}
-    for copy in tuple(controller.machine.items[name].copies.values()):
-        await controller.settled(copy.id)
-        deleted += await asyncio.to_thread(_delete, states, copy.id, keys)
-        if copy.part and copy.device and copy.device not in online:
-            offline.add(copy.device)
-    await deployments.set_desired(name, running=True)
-    found = {each for key in deleted for each in _names(key)}
-    warnings = [f"No context has the key {key}." for key in keys if key not in found]
+    try:
+        for copy in tuple(controller.machine.items[name].copies.values()):
+            await controller.settled(copy.id)
+            deleted += await asyncio.to_thread(_delete, states, copy.id, keys)
+            if copy.part and copy.device and copy.device not in online:
+                offline.add(copy.device)
+    finally:
+        await deployments.set_desired(name, running=True)
+    matched = {each for key in deleted for each in _names(key)}
+    warnings = [f"No context has the key {key}." for key in keys if key not in matched]
     if offline:
         names = ", ".join(sorted(offline))
         warnings.append(f"Offline devices keep their context: {names}. Repeat this later.")

@@ -4,6 +4,7 @@ import pytest
 from waiting import until_value
 
 from vgd_kernel.equipment import runtime_services
+from vgd_kernel.model.errors import FlowError
 
 NAME = "/deployments/{name}"
 
@@ -36,6 +37,16 @@ async def test_a_flow_is_deployed_looked_at_stopped_started_and_removed(call, ec
 
     await call("DELETE", NAME, name="plant", expect=204)
     await call("GET", NAME, name="plant", expect=404)
+
+
+async def test_a_deployment_runs_on_if_its_context_cannot_be_cleared(call, echo, monkeypatch):
+    def fail(*_):
+        raise FlowError("The store is locked.")
+
+    monkeypatch.setattr("vgd_kernel.features.deployments.saved_contexts._delete", fail)
+    await deploy(call, echo)
+    await call("POST", NAME + "/clear-context", name="plant", body={"keys": []}, expect=400)
+    assert (await call("GET", NAME, name="plant"))["desired"] == "running"
 
 
 @pytest.mark.parametrize("is_stopped", [False, True])
