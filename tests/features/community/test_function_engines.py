@@ -54,6 +54,8 @@ def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     ("code", "note"),
     [
         ("return msg", "All JavaScript functions run on the Python engine."),
+        ("msg.a = {toString: 1}", "uses `toString`"),
+        ("msg.a = msg.a.match(/(?<b>.)/).groups", "of the type match"),
         ("msg.payload = 90n", "uses the BigInt `90n`."),
         ("msg.a = JSON.parse(msg.a, (k, v) => flow.get(k))", "with a reviver"),
         ("const s = []; s.mode = 1", "uses an assignment to `.mode`"),
@@ -114,9 +116,10 @@ async def test_a_proxy_is_left_out_of_the_saved_context(make_palette, tmp_path, 
 
 
 @pytest.mark.asyncio
-async def test_a_switch_sees_inherited_properties_of_a_functions_object(make_palette):
-    rule = {"property": "payload.constructor", "rules": [{"t": "nnull"}], "wires": [["out"]]}
-    function = FUNCTION | {"func": "return {payload: {}}", "wires": [["s"]]}
+@pytest.mark.parametrize("path", ["payload.constructor", "text.link", "list['values']"])
+async def test_a_switch_sees_inherited_properties_of_a_functions_object(make_palette, path):
+    rule = {"property": path, "rules": [{"t": "nnull"}], "wires": [["out"]]}
+    function = FUNCTION | {"func": "return {payload: {}, text: 'a', list: []}", "wires": [["s"]]}
     async with make_palette().run([function, {"id": "s", "type": "switch", **rule}]) as flow:
         assert len(await flow.ask("f")) == 1
 
@@ -1379,3 +1382,39 @@ async def test_a_template_calls_the_methods_of_a_functions_values(make_palette):
     function = FUNCTION | {"func": "return {payload: [[1, 2], [3]]}", "wires": [["n"]]}
     async with make_palette().run([function, template | {"wires": [["out"]]}]) as flow:
         assert (await flow.ask("f"))[0]["payload"] == "1,2;3;"
+
+
+@pytest.mark.asyncio
+async def test_both_engines_sort_alike_with_inconsistent_comparisons(make_palette):
+    code = """let seed = 1; const all = [];
+      const next = () => (seed = seed * 16807 % 2147483647) % 9;
+      for (let n = 0; n < 3000; n++) {
+        const item = () => [NaN, undefined, next(), next()][next() % 4];
+        const items = Array.from({length: n % 100}, item);
+        all.push([...items].sort((a, b) => a - b).join());
+        all.push(items.sort((a, b) => a > b ? 1 : -1).join());
+      }
+      return {payload: all};"""
+    results = []
+    for engine in ("", "this.x"):
+        async with make_palette().run([FUNCTION | {"func": code + engine}]) as flow:
+            results.append((await flow.ask("f"))[0]["payload"])
+    assert {a.count(",") + 1 for a, b in zip(*results, strict=True) if a != b} == set()
+
+
+@pytest.mark.asyncio
+async def test_fractions_of_a_millisecond_do_not_reorder_timers(make_palette):
+    code = "for (const n of [10.9, 10.1]) setTimeout(() => node.send({n}), n)"
+    async with make_palette().run([FUNCTION | {"func": code}]) as flow:
+        assert [msg["n"] for msg in await flow.ask("f")] == [10.9, 10.1]
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize("engine", ["", "this.x;"])
+async def test_an_array_with_a_million_holes_is_restored(make_palette, tmp_path, engine):
+    code = f"""{engine} const a = flow.get('a') || []; a[11e5] = (a[11e5] || 0) + 1;
+      flow.set('a', a); return {{payload: a[11e5] + 0}}"""
+    for count in (1, 2):
+        saved = FilePersister(tmp_path / "state")
+        async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
+            assert (await flow.ask("f"))[0]["payload"] == count

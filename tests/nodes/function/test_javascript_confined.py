@@ -89,3 +89,20 @@ async def test_dates_have_the_time_zone_of_the_process(monkeypatch, modules):
     monkeypatch.setenv("TZ", "Asia/Tokyo")
     code = "return { payload: new Date(0).getHours() };"
     assert await confined(code, [{}], *modules) == ([9], [])
+
+
+async def test_functions_beyond_the_first_start_at_their_first_message(monkeypatch):
+    monkeypatch.setattr("vgd_kernel.nodes.function._javascript.confined.EAGER_PROCESSES", 0)
+    code = "context.set('n', (context.get('n') ?? 0) + 1); return { payload: context.get('n') };"
+    assert await confined(code, [{}, {}]) == ([1, 2], [])
+    monkeypatch.delattr("vgd_kernel.services.nodejs.functions.sidecar.FunctionSidecar._start")
+    assert await confined(code, []) == ([], [])
+
+
+async def test_a_buffer_can_be_checked_for_its_encoding():
+    code = "return { payload: [buffer.isAscii(msg.payload), buffer.isUtf8(msg.payload)] };"
+    msgs = [{"payload": data} for data in (b"a", "é".encode(), b"\xff")]
+    assert await confined(code, msgs, "buffer") == (
+        [[True, True], [False, True], [False, False]],
+        [],
+    )

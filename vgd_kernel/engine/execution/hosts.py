@@ -461,7 +461,6 @@ class Hosts:
         from vgd_kernel.engine.execution import restarts
 
         self.release_locks(self._components.nodes)
-        restarts.list_restored_state(self._components)
         islands = self.islands_of(self._components.plan)
         self._resumed = restarts.resume_loops(self._components, islands)
         restarts.note_core_copies(self._components, islands)

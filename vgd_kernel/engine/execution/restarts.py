@@ -5,14 +5,14 @@ from collections.abc import Collection, Iterable
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.execution.run_components import RunComponents
-from vgd_kernel.engine.planning.islands import Islands
+from vgd_kernel.engine.planning.compile import NodePlan
+from vgd_kernel.engine.planning.islands import HOLDING, Islands
 from vgd_kernel.engine.state import resumed_loops as loops
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.engine.state.stale_locks import listed_names, neighbors, release_stale_locks
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.js.fast_path import may_keep_objects
 
-_STATEFUL = frozenset({"batch", "delay", "join", "rbe", "sort", "split", "switch", "trigger"})
 _REPAIR = (
     "If restored state blocks the flow, `vgd start NAME --clear-context KEY` deletes a key, and a "
     "Full deploy resets the nodes. With a state file, delete that."
@@ -29,22 +29,25 @@ def release_locks(components: RunComponents, restarted: Iterable[str]) -> None:
     ids = [id for id in restarted if id in nodes]
     for id, text in release_stale_locks(components.contexts, nodes, ids, holding):
         components.reports.log(components.nodes.get(id), "warn", text)
+    if ids:
+        _list_restored_state(components, [nodes[id] for id in ids])
 
 
-def list_restored_state(components: RunComponents) -> None:
+def _list_restored_state(components: RunComponents, nodes: Collection[NodePlan]) -> None:
     """Name all that Node-RED would have lost, because no analysis finds every lock."""
     contexts, names = components.contexts, defaultdict[str, set[str]](set)
     for store in (each for each in contexts.stores.values() if each.backend is None):
         for scope, values in store.last_known.items():
             names[scope.rpartition(":")[2]].update(map(repr, values))
-    for id, node in components.plan.nodes.items():
-        has_state = id in contexts.logs or contexts.states.get(id)
-        if node.builtin_type in _STATEFUL and has_state:
-            names[node.container].add(f"{contexts.describe(id)} (node)")
+    for node in nodes:
+        has_state = node.id in contexts.logs or contexts.states.get(node.id)
+        if node.builtin_type in {*HOLDING, "switch"} and has_state:
+            names[node.container].add(f"{contexts.describe(node.id)} (node)")
+    untouched = {x.container for x in components.plan.nodes.values()} - {x.container for x in nodes}
     lines = [
         f"Restored in {contexts.describe(tab) or 'the flow'}: {listed_names(own)}."
         for tab, own in names.items()
-        if own
+        if own and tab not in untouched
     ]
     for line in [*lines, _REPAIR] if lines else ():
         components.reports.log(None, "info", line)

@@ -81,10 +81,24 @@ _SEES_REQUEST = re.compile(
 )
 _ENUMERATES = re.compile(r"\bObject\.(?:keys|values|entries)\b|\bfor\s*\([^;()]*\bin\b")
 _SEES_EVENT = re.compile(r"\b_event\b|(?:\b(?:keys|values|entries)\(|\bin)\s*msg\s*\)")
-_INHERITED = re.compile(
-    r"""[.'"](?:constructor|hasOwnProperty|toString|valueOf|__proto__)\b(?!\()"""
-    r"|{{[{&\s]*(?:join|pop|reverse|shift|trim|to(?:Fixed|\w*Case|\w*String))\s*}}"
+_METHODS = (
+    r"anchor|at|big|blink|bold|char(?:Code)?At|codePointAt|concat|constructor|copyWithin|entries"
+    r"|(?:ends|starts)With|every|fill|filter|find(?:Last)?(?:Index)?|fixed|flat(?:Map)?|forEach"
+    r"|font(?:color|size)|hasOwnProperty|includes|(?:i|lastI)ndexOf|is(?:PrototypeOf|WellFormed)"
+    r"|italics|join|keys|link|localeCompare|map|match(?:All)?|normalize|pad(?:End|Start)|pop|push"
+    r"|propertyIsEnumerable|reduce(?:Right)?|repeat|replace(?:All)?|reverse|search|(?:un)?shift"
+    r"|slice|small|some|sort|splice|split|strike|sub(?:str(?:ing)?)?|sup|trim(?:[A-Z]\w+)?|values"
+    r"|to(?:Exponential|Fixed|Precision|Reversed|Sorted|Spliced|WellFormed|\w*Case|\w*String)"
+    r"|valueOf|with|__\w+__"
 )
+"""What strings, numbers, arrays and objects inherit, and their copies in Python lack."""
+
+_INHERITED = re.compile(
+    rf"""(?:^|{{{{[{{&#^\s]*)[\w$.[\]'"]+(?:\.|\[['"])(?:{_METHODS})\b(?!\()"""
+    rf"|(?s:{{{{#.*){{{{[{{&#^\s]*(?:{_METHODS})\s*}}}}"
+)
+"""A path that may read one of them, or a tag in a section of a template."""
+
 _EMULATED = "it runs in an emulation, where that may give another result"
 _NO_SANDBOX = "that object lacks msg, node and env, and getters become constants in messages"
 _CODES = ("func", "initialize", "finalize")
@@ -474,7 +488,8 @@ def _use_of_code(source: str) -> _Use | Difference:
     places = {key: code.reachable(frozenset({key})) for key in keys}
     in_contexts = SCALAR.union(*places.values())
     kinds = {name.partition(" ")[0] for name in (sent | in_contexts) - keys}
-    if others := sorted(kinds - _PLAIN - _TYPED):
+    typed = _TYPED - {"match"} if "(?<" in source else _TYPED  # named groups have no prototype
+    if others := sorted(kinds - _PLAIN - typed):
         cause = f"may send or store an object of the type {others[0]}"
         return Difference(cause, "other nodes get a copy, or only its data")
     held = code.reachable(code.timed | code.awaited)

@@ -467,7 +467,7 @@ class Effects:
             self._expect("]")
         elif self._peek(1) in (",", "}"):
             return self._primary().value
-        elif (name := self._next().strip("'\"")) == "__proto__":
+        elif (name := self._next().strip("'\"")) in ("__proto__", "toString"):
             raise UnprovenError(name)
         self._expect(":")
         return self._assignment()

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from weakref import WeakSet
 
 from vgd_kernel.model import Context, Send, Timer
 from vgd_kernel.model.message import Message
@@ -118,8 +119,12 @@ class DepthReport:
         self._ctx.status("blue", "dot", str(self._depth()))
 
 
+_WARNED: WeakSet[Context] = WeakSet()
+
+
 def warn_of_overflow(ctx: Context, wait_s: float) -> None:
-    """Warn of a wait that exceeds the 32-bit timers of Node.js."""
-    if wait_s >= 2**31 / 1000:
+    """Warn once per node of a wait that exceeds the 32-bit timers of Node.js."""
+    if wait_s >= 2**31 / 1000 and ctx not in _WARNED:
+        _WARNED.add(ctx)
         text = "A timer above 24.8 days waits here, but fires at once in Node-RED's runtime."
         ctx.log(f"{text} Use a shorter timer, and compare dates.", level="warn")

@@ -97,7 +97,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
     services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
-    services[EndsWhenIdle] = EndsWhenIdle()
+    if retry or not float(values.get("run_for_s") or 0):
+        services[EndsWhenIdle] = EndsWhenIdle()
     is_new = NEW_RUN_VARIABLE in whole_environment()
     services[AppendLog] = AppendLog.of_job(folder / APPENDS, is_strict=not is_new)
     if "bundle" in task:

@@ -21,6 +21,7 @@ from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs
 from vgd_kernel.nodes.function._javascript.host import Answers
+from vgd_kernel.nodes.function._javascript.isolate import RUNNING
 from vgd_kernel.nodes.function._javascript.sidecar import (
     SharedSidecar,
     SidecarFunction,
@@ -32,6 +33,9 @@ if TYPE_CHECKING:
 
 MAX_TIMERS = 10_000
 """Maximum number of timers per node, because they use memory in the flow's process."""
+
+EAGER_PROCESSES = 16
+"""Further functions of a run get a process at their first message, because starting one blocks."""
 
 _START = -1
 """The message number that represents the On Start code."""
@@ -102,7 +106,17 @@ class ConfinedFunction(SidecarFunction):
     def _is_alone(self) -> bool:
         return True
 
+    def _can_start_later(self) -> bool:
+        config, run = self._config, self._ctx.run_id
+        if self._key in RUNNING or config.initialize or config.finalize or config.libs:
+            return False
+        others = (each for each in tuple(RUNNING.values()) if isinstance(each, ConfinedFunction))
+        return sum(each._ctx.run_id == run for each in others) >= EAGER_PROCESSES
+
     def _begin(self) -> None:
+        if self._can_start_later():
+            RUNNING[self._key], self._is_dormant, self._ready = self, True, False
+            return
         super()._begin()
         if self._is_defined and not (self._ready or self._failed):
             self._set_deadline(_START)

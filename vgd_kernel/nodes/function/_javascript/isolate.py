@@ -147,7 +147,7 @@ class JavaScriptFunction:
         self._failed, self._last_error = False, ""
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
-        self._intervals: set[int] = set()
+        self._intervals: dict[int, Timer | None] = {}  # each with what keeps the run busy for it
         self._outlasts = self._waits or self._asks_for_contexts or "setTimeout" in self._source
         self._has_late_results = bool(config.libs or _LATE_RESULT.search(self._source))
         self._work: _Work | None = None  # the inputs that the running code works for
@@ -597,9 +597,7 @@ class JavaScriptFunction:
             case "t":
                 self._start_timer(*rest)
             case "x":
-                for id in self._timers.keys() & {rest[0], -rest[0]}:
-                    self._timers.pop(id).cancel()
-                self._intervals.discard(rest[0])
+                self._cancel_timer(rest[0])
                 self._settle(f"t{rest[0]}")
             case "p":
                 self._ctx.count_sent(0, rest[0])
@@ -615,6 +613,11 @@ class JavaScriptFunction:
         text = inspect(value, depth=10) if text is None else text
         self._ctx.log(LoggedValue.of(text, value), level=level)
 
+    def _cancel_timer(self, id: int) -> None:
+        for timer in (self._timers.pop(id, None), self._intervals.pop(id, None)):
+            if timer is not None:
+                timer.cancel()
+
     def _start_timer(
         self, id: int, delay_ms: float, repeat: bool, may_send: bool, ends_itself: bool
     ) -> None:
@@ -622,9 +625,8 @@ class JavaScriptFunction:
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
         if repeat:
-            self._intervals.add(id)
-        if ends_itself:  # a one-time timer keeps the run busy
-            self._timers[-id] = self._ctx.after(_FINITE_INTERVAL_S, lambda: None)
+            wait = self._ctx.after(_FINITE_INTERVAL_S, lambda: None) if ends_itself else None
+            self._intervals[id] = wait
         if self._work is not None and self._has_late_results and may_send and not repeat:
             self._awaited[f"t{id}"] = self._work.retain()
 

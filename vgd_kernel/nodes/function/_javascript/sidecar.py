@@ -197,8 +197,8 @@ class SidecarFunction(JavaScriptFunction):
             ctx.error(self._loss(reason, sequel), msg)
         if not lost and not is_start_fatal:
             self._report_idle_loss(self._loss(reason, sequel))
-        while self._timers:
-            self._timers.popitem()[1].cancel()
+        for id in tuple(self._timers):
+            self._cancel_timer(id)
         for key in tuple(self._awaited):
             self._settle(key)
         self._resend_state()

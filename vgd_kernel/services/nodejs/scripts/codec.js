@@ -49,7 +49,7 @@ function isIrregular(array) {
 /** Whether an array is indexed by serial numbers or times. Python would fill in all its holes. */
 const isSparse = value =>
   Array.isArray(value) &&
-  value.length > 1e6 &&
+  value.length > 4e6 &&
   !(value.length >>> 1 in value && value.length >>> 2 in value) &&
   Object.keys(value).length < value.length / 16;
 

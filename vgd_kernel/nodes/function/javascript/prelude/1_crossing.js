@@ -61,7 +61,7 @@ function isIrregular(array) {
 // An array that is indexed by serial numbers or times. The host would fill in all its holes.
 const isSparse = value =>
   Array.isArray(value) &&
-  value.length > 1e6 &&
+  value.length > 4e6 &&
   !(value.length >>> 1 in value && value.length >>> 2 in value) &&
   Object.keys(value).length < value.length / 16;
 // A date that is invalid, or outside Python's years 1 to 9999.

@@ -1,9 +1,9 @@
 // Timers for function nodes. The host schedules them on the run's clock.
 
-// As in Node.js, a delay that is too short or not a finite number is 1 ms.
+// As in Node.js, fractions are dropped, and a delay that is too short or not finite is 1 ms.
 function delayOf(value) {
   const delay = Number(value);
-  return delay >= 1 && delay < Infinity ? delay : 1;
+  return delay >= 1 && delay < Infinity ? Math.trunc(delay) : 1;
 }
 // A callback that only sets a status, logs or uses a context is no part of a message's result.
 const QUIET_CALL =

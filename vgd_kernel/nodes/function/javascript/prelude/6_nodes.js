@@ -9,14 +9,14 @@ const namesParent = key => key.startsWith('$parent.');
 function sortAsInNodeJs() {
   const own = Array.prototype.sort;
   Array.prototype.sort = function sort(compare) {
-    const isShort = Array.isArray(this) && this.length > 3 && this.length < 8;
-    if (!isShort || typeof compare !== 'function' || this.includes(undefined))
-      return own.call(this, compare);
-    const isFalling = compare(this[1], this[0]) < 0;
+    const isCustom = Array.isArray(this) && typeof compare === 'function';
+    const items = isCustom ? this.filter(item => item !== undefined) : [];
+    if (items.length < 2 || items.length > 7) return own.call(this, compare);
+    const isFalling = compare(items[1], items[0]) < 0;
     let end = 2;
-    while (end < this.length && compare(this[end], this[end - 1]) < 0 === isFalling) end++;
-    const sorted = isFalling ? this.slice(0, end).reverse() : this.slice(0, end);
-    for (const item of this.slice(end)) {
+    while (end < items.length && compare(items[end], items[end - 1]) < 0 === isFalling) end++;
+    const sorted = isFalling ? items.slice(0, end).reverse() : items.slice(0, end);
+    for (const item of items.slice(end)) {
       let [low, high] = [0, sorted.length];
       while (low < high) {
         const middle = (low + high) >> 1;
@@ -25,6 +25,7 @@ function sortAsInNodeJs() {
       }
       sorted.splice(low, 0, item);
     }
+    if (items.length < this.length) own.call(this, () => 0); // moves the gaps to the end
     return Object.assign(this, sorted);
   };
 }
