@@ -727,3 +727,38 @@ def test_the_schema_of_a_json_table_is_not_its_rows():
 def test_an_unnamed_index_in_parquet_is_logged(labels):
     pd.DataFrame({"v": [1, 2]}, labels).to_parquet("a.parquet")
     assert ("unnamed" in "".join(read_table("a.parquet", Options()).notes)) == bool(labels[0])
+
+
+@pytest.mark.parametrize(
+    ("cell", "warns"),
+    [("01/31/2024", 1), ("2024-01-31T10:00:00", 1), ("1.234,56", 1), ("2024-01-31", 0), ("12", 0)],
+)
+def test_the_text_of_a_converted_column_gets_a_warning(is_streamed, cell, warns):
+    Path("a.csv").write_text(f"k;v\na;{cell}\nb;{cell}\n")
+    renamed = Flow().read_table("a.csv").select_columns(renames=[{"column": "v", "to": "w"}])
+    assert outcome(renamed.add_column("x", "left(w, 2)"))[1].count("not as in the file") == warns
+    text = Flow().read_table("a.csv", types={"v": "text"}).add_column("x", "left(v, 2)")
+    assert outcome(text)[0]["x"].to_pylist() == [cell[:2]] * 2
+
+
+def test_appending_two_currencies_gets_a_warning(is_streamed):
+    for name, unit in (("a.csv", "$"), ("b.csv", "£")):
+        Path(name).write_text(f"k,v\na,{unit}5.00\n", "utf-8")
+    flow = Flow()
+    both = flow.gather(flow.read_table("a.csv"), flow.read_table("b.csv")).append_tables()
+    assert '"v" had the units' in outcome(both)[1]
+
+
+@pytest.mark.parametrize("formula", ["date(t)", "date(trim(t))"])
+@pytest.mark.parametrize("time", ["00:00:00", "10:00:00"])
+def test_date_warns_of_a_time_in_text(is_streamed, formula, time):
+    node = source(t=["2024-01-30 00:00:00"] * 50 + [f"2024-01-31 {time}"]).add_column("d", formula)
+    assert ("keeps any time" in outcome(node)[1]) == (time[0] == "1")
+
+
+@pytest.mark.parametrize("formula", ["today() - due > 30", "at - due > at", "(at - due) * 24 > 1"])
+def test_an_empty_column_is_subtracted_as_dates_or_days(is_streamed, formula):
+    Path("a.csv").write_text("at,due\n2024-01-31,\n")
+    assert outcome(Flow().read_table("a.csv").add_column("x", formula))[0]["x"].to_pylist() == [
+        False
+    ]

@@ -372,6 +372,12 @@ def texts(table: Table, name: str) -> str:
         return code
     if zero_note(table, name):
         warn_of_lost_zeros(table, name, 'its text is "3.1" for 3.10, and "3" for 3.0')
+    if name in functions()["notations"](table.frame):
+        example = "2024-01-31 08:30:00" if table.kind(name) == "date" else "1234.5"
+        table.warn(
+            f'Column "{name}" was converted, so its text is like {example}, and not as in the '
+            f'file. Set the column type to text or {table.kind(name)} in "read table".'
+        )
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
     is_plain &= not isinstance(table.frame[name].dtype, pd.ArrowDtype)  # pandas 2.2 makes floats
     is_plain |= functions()["is_strings"](table.frame[name])

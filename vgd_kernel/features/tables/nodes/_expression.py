@@ -407,6 +407,8 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         left, right = scope.alike(scope.to("date", left), scope.to("date", right))
         code = f"({left.within(Binding.SUM)} - {right.within()}) / pd.Timedelta(days=1)"
         return Value(code, "number", Binding.PRODUCT, is_single=left.is_single and right.is_single)
+    if sign == "-" and right.kind == "unknown" and right.column and scope.table.frame is not None:
+        return right  # it has no values, which may be dates or days
     date = scope.to("date", left)
     span = right.within()
     if right.kind == "duration" or scope.is_clock(right):

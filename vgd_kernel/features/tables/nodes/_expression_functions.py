@@ -342,10 +342,17 @@ def _like_part(match: re.Match[str]) -> str:
 def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if len(arguments) == 1:
         name, frame = arguments[0].column, scope.table.frame
+        value, place = _TO_DATE(scope, arguments), f' in column "{name}"' if name else ""
+        advice = "To drop the time, use date(year(…), month(…), day(…))."
+        warning = f"date(…) keeps any time of day{place}. {advice}"
         if name and frame is not None and frame[name].dtype.name.startswith("datetime"):
-            advice = "To drop the time, use date(year(…), month(…), day(…))."
-            scope.table.warn(f'date(…) keeps any time of day in column "{name}". {advice}')
-        return _TO_DATE(scope, arguments)
+            scope.table.warn(warning)
+        elif not (value.is_single or arguments[0].is_day) and (
+            not name or arguments[0].kind == "text"
+        ):
+            times = value.within()
+            scope.table.warn_if(f"({times}.dt.hour + {times}.dt.minute) > 0", warning)
+        return value
     if len(arguments) != 3:
         problem = f"date was called with {len(arguments)} arguments"
         raise scope.wrong(problem, "Use date(text) or date(year, month, day).", arguments[0].span)

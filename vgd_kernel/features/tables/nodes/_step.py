@@ -195,6 +195,10 @@ class TableStep(Node):
         functions()["with_string_types"](frame, [each.frame for each in tables])
         text = "\n".join(code.lines)
         functions()["note_zeros"](frame, _zero_notes(tables, frame, text))
+        for old, unit in functions()["notations"](tables[0].frame).items():
+            functions()["note_columns"](
+                frame, "notation", dict.fromkeys(_copies(old, frame, text), unit)
+            )
         return frame, tables[0].warnings, text
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
@@ -261,16 +265,21 @@ def add_warnings(msg: Message, warnings: Any) -> None:
         msg["warnings"] = [*earlier, *(each for each in warnings if each not in earlier)]
 
 
+def _copies(old: str, result: pd.DataFrame, code: str) -> Iterator[str]:
+    """Yield the columns to which a step's code copies or renames a column."""
+    for new in (name for name in result.columns if name != old and str(name) in code):
+        target = rf"(?:\b{re.escape(new)}=|{re.escape(literal(new))}: )"
+        is_copy = re.search(rf"{target}\w+\[{re.escape(literal(old))}\][,)}}]", code)
+        if is_copy or f"{literal(old)}: {literal(new)}" in code:
+            yield new
+
+
 def _zero_notes(tables: Sequence[Table], result: pd.DataFrame, code: str) -> dict[str, str]:
     """Return the `zero_notes` of the columns that a step's code renames, copies or appends."""
     frames = [each.frame for each in tables if each.frame is not None]
-    notes, changes = [functions()["zero_notes"](each) for each in frames], {}
+    notes, changes = [functions()["zero_notes"](each) for each in frames], dict[str, str]()
     for old, note in (pair for each in notes for pair in each.items()):
-        for new in (name for name in result.columns if name != old and str(name) in code):
-            target = rf"(?:\b{re.escape(new)}=|{re.escape(literal(new))}: )"
-            is_copy = re.search(rf"{target}\w+\[{re.escape(literal(old))}\][,)}}]", code)
-            if is_copy or f"{literal(old)}: {literal(new)}" in code:
-                changes[new] = note
+        changes |= dict.fromkeys(_copies(old, result, code), note)
         own = [x.get(old, "") for x, frame in zip(notes, frames, strict=True) if old in frame]
         if "append_rows(" in code and own[1:] and formats_differ(own):
             changes[old] = "merged"

@@ -296,6 +296,13 @@ def appended(*tables: Table) -> Iterator[str]:
                     f'Column "{name}" has type {kind} in {where} and {table.kind(name)} in '
                     f'{which.removesuffix(" table")}. Convert it with "clean table".'
                 )
+    notations = [functions()["notations"](frame) for _, _, frame in filled]
+    for name in dict.fromkeys(name for each in notations for name in each):
+        if len(units := {each.get(name, "") for each in notations} - {""}) > 1:
+            tables[0].warn(
+                f'Column "{name}" had the units {quoted(sorted(units))} in its files, but has only '
+                'numbers now. Set the column type to text or number in "read table".'
+            )
     yield f"append_rows({', '.join(map(str, tables))})"
     for label, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
         parts = [frame[label] for _, _, frame in filled if label in frame]

@@ -45,6 +45,7 @@ from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     PLAIN_TYPES,
     from_arrow,
+    note_columns,
     note_zeros,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
@@ -148,6 +149,8 @@ def read_file(source: Source, options: Options) -> Reading:
             del values
             pa.default_memory_pool().release_unused()
     reading.frame = note_zeros(pd.DataFrame(series, copy=False), reading.zeros)
+    guessed = ((name, rule) for name, rule in reading.rules.items() if name not in options.types)
+    note_columns(reading.frame, "notation", {x: rule.unit for x, rule in guessed if rule.respells})
     return reading
 
 

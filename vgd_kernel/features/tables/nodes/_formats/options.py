@@ -117,6 +117,12 @@ class Rule:
     is_settled: bool = False
     caveat: str = ""
 
+    @property
+    def respells(self) -> bool:
+        """Whether the values, converted back to text, have another notation than the cells."""
+        is_local = any(not re.fullmatch(r"%Y-%m-%d( %H:%M.*)?", each) for each in self.formats)
+        return bool(is_local or self.unit or self.thousands or self.decimal == ",")
+
 
 @dataclass(slots=True)
 class Outline:

@@ -22,8 +22,7 @@ ARROW_TYPES = "arrow_types"
 STRING_TYPES = "string_types"
 """The key in ``attrs`` for JSON with Arrow's types of strings, category codes and empty floats.
 
-It also has the time zones that were guessed from UTC offsets, the `zero_notes`, and the columns of
-`note_unscaled`.
+It also has the time zones that were guessed from UTC offsets, and the `column_notes`.
 """
 
 STORED_NAN = np.array(0x7FFC << 48).view("float64").item()
@@ -112,26 +111,39 @@ def zero_notes(frame: Any) -> dict[str, str]:
 
     That is a fixed number of places, "pointed" (only ``.0``), "any", or "merged" (of two tables).
     """
+    return column_notes(frame, "zeros", "f")
+
+
+def notations(frame: Any) -> dict[str, str]:
+    """Return the numbers and dates whose text was different in the file, with their unit or ""."""
+    return column_notes(frame, "notation", "fiuM")
+
+
+def column_notes(frame: Any, topic: str, kinds: str) -> dict[str, str]:
+    """Return the notes on a topic, of the columns that still have one of NumPy's kinds."""
     notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-    zeros = {key[6:]: note for key, note in notes.items() if key.startswith("zeros ")}
-    floats = {name for name, dtype in frame.dtypes.items() if dtype.kind == "f"} if zeros else ()
-    return {name: note for name, note in zeros.items() if name in floats}
+    own = {key.partition(" ")[2]: x for key, x in notes.items() if key.startswith(f"{topic} ")}
+    names = {name for name, dtype in frame.dtypes.items() if dtype.kind in kinds} if own else ()
+    return {name: note for name, note in own.items() if name in names}
 
 
-def note_zeros(frame: Any, zeros: dict[str, str]) -> Any:
-    """Return a table after adding to its `zero_notes`."""
-    if zeros:
+def note_columns(frame: Any, topic: str, by_name: dict[str, str]) -> Any:
+    """Return a table after adding to its `column_notes`."""
+    if by_name:
         notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-        notes |= {f"zeros {name}": note for name, note in zeros.items()}
+        notes |= {f"{topic} {name}": note for name, note in by_name.items()}
         frame.attrs[STRING_TYPES] = json.dumps(notes)
     return frame
 
 
+def note_zeros(frame: Any, zeros: dict[str, str]) -> Any:
+    """Return a table after adding to its `zero_notes`."""
+    return note_columns(frame, "zeros", zeros)
+
+
 def note_unscaled(frame: Any, name: str) -> Any:
     """Return a table after noting a column of calculated decimals that have no fixed scale."""
-    notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-    frame.attrs[STRING_TYPES] = json.dumps(notes | {f"unscaled {name}": "decimal"})
-    return frame
+    return note_columns(frame, "unscaled", {name: "decimal"})
 
 
 def is_unscaled(frame: Any, name: Any) -> bool:
@@ -494,6 +506,8 @@ __all__ = (
     "has_source_type",
     "held_columns",
     "is_guessed_zone",
+    "notations",
+    "note_columns",
     "note_unscaled",
     "note_zeros",
     "note_zone",

@@ -15,6 +15,8 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    notations,
+    note_columns,
     note_zeros,
     stored_nans,
     to_arrow,
@@ -120,6 +122,7 @@ def make_probe(
         columns[name] = _column(list(values), dtype, has_gap)
     probe = pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
     note_zeros(probe, zero_notes(like))
+    note_columns(probe, "notation", notations(like))
     return probe
 
 
