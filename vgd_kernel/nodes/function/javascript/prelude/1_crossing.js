@@ -288,7 +288,7 @@ function packed(value, seen, ids) {
   const shared = seen.get(value) > 1;
   if (shared) ids.set(value, ids.size);
   const held = container(value);
-  const hasKeys = !ids.lossy && Array.isArray(value) && isIrregular(value);
+  const hasKeys = Array.isArray(held) && isIrregular(held);
   let out;
   if (Array.isArray(held) && !hasKeys)
     out = Array.from(held, item =>

@@ -348,7 +348,9 @@ function applyUpdate(number, key, kind, content, isFaithful, isPatchable) {
     old = valueIn(slot);
   // Keep a Map while the host's value still equals its serialized form.
   const known = slot.use ? null : slot.text;
-  if (plain(old) || (known ?? crossing(old)) !== text || !loses(old)) place.values[key] = value;
+  const isCopy =
+    !plain(old) && !content.includes('"$vgd":"k"') && (known ?? crossing(old)) === text;
+  if (!isCopy || !loses(old)) place.values[key] = value;
   slot.isPatchable = isPatchable;
   agree(slot, text);
 }
