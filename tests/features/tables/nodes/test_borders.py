@@ -734,11 +734,11 @@ def test_an_unnamed_index_in_parquet_is_logged(labels):
     [("01/31/2024", 1), ("2024-01-31T10:00:00", 1), ("1.234,56", 1), ("2024-01-31", 0), ("12", 0)],
 )
 def test_the_text_of_a_converted_column_gets_a_warning(is_streamed, cell, warns):
-    Path("a.csv").write_text(f"k;v\na;{cell}\nb;{cell}\n")
+    Path("a.csv").write_text("k;v\n" + f"a;{cell}\n" * 30_000)
     renamed = Flow().read_table("a.csv").select_columns(renames=[{"column": "v", "to": "w"}])
     assert outcome(renamed.add_column("x", "left(w, 2)"))[1].count("not as in the file") == warns
     text = Flow().read_table("a.csv", types={"v": "text"}).add_column("x", "left(v, 2)")
-    assert outcome(text)[0]["x"].to_pylist() == [cell[:2]] * 2
+    assert outcome(text)[0]["x"].unique().to_pylist() == [cell[:2]]
 
 
 def test_appending_two_currencies_gets_a_warning(is_streamed):

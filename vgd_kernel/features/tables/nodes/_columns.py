@@ -31,6 +31,7 @@ _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
 INTEGER_TEXT = "[1-9][0-9]*"
+LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
@@ -375,8 +376,8 @@ def texts(table: Table, name: str) -> str:
     if name in functions()["notations"](table.frame):
         example = "2024-01-31 08:30:00" if table.kind(name) == "date" else "1234.5"
         table.warn(
-            f'Column "{name}" was converted, so its text is like {example}, and not as in the '
-            f'file. Set the column type to text or {table.kind(name)} in "read table".'
+            f'Column "{name}" {LOST_NOTATION}, but like {example}. Set the column type to text or '
+            f'{table.kind(name)} in "read table".'
         )
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
     is_plain &= not isinstance(table.frame[name].dtype, pd.ArrowDtype)  # pandas 2.2 makes floats

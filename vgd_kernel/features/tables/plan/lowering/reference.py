@@ -11,8 +11,8 @@ from collections.abc import Mapping, Sequence
 
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._columns import LOST_ZEROS
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import zero_notes
+from vgd_kernel.features.tables.nodes._columns import LOST_NOTATION, LOST_ZEROS
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import notations, zero_notes
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
@@ -49,12 +49,12 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
         raise NotLowered("Converting a column's type depends on all of its values.") from None
 
 
-def zero_warnings(step: TableStep, probes: Sequence[pd.DataFrame]) -> list[str]:
-    """Return the step's warnings about dropped trailing zeros, which need no rows."""
-    if not any(map(zero_notes, probes)):
+def spelling_warnings(step: TableStep, probes: Sequence[pd.DataFrame]) -> list[str]:
+    """Return the step's warnings about spellings that the reader dropped, which need no rows."""
+    if not any(zero_notes(each) or notations(each) for each in probes):
         return []
     warnings = _for_probes(step).apply(*(parsable(step, each) for each in probes))[1]
-    return [text for text in warnings if LOST_ZEROS in text]
+    return [text for text in warnings if LOST_ZEROS in text or LOST_NOTATION in text]
 
 
 def code_of(step: TableStep, table: Table) -> list[str]:

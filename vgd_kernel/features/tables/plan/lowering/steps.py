@@ -33,7 +33,11 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     Probes,
     Query,
 )
-from vgd_kernel.features.tables.plan.lowering.reference import next_probe, result_of, zero_warnings
+from vgd_kernel.features.tables.plan.lowering.reference import (
+    next_probe,
+    result_of,
+    spelling_warnings,
+)
 from vgd_kernel.features.tables.plan.lowering.row_steps import (
     lower_add_column,
     lower_clean,
@@ -112,7 +116,7 @@ def _lower(step: TableStep, inputs: Sequence[Query]) -> Query:
         raise NotLowered("Only pandas can run this step on these column types.") from error
     if names != list(wide.columns):
         raise NotLowered("The columns of its result depend on the rows.")
-    if warnings := zero_warnings(step, samples):
+    if warnings := spelling_warnings(step, samples):
         check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings, rank=-1)
         query = Query(lambda table: table, [query], checks=[check])
     query = _attributed(query, step, {each: each for each in inputs})
