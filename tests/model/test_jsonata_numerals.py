@@ -31,6 +31,9 @@ def test_any_argument_is_checked(text):
     [
         ("[$number(1 = 1), $number('1e' & 30), $number(('2'))]", [1, 1e30, 2]),
         ("[x ?? 3, a ?? 3, x ?: 4, a ?: 4]", [3, 0, 4, 4]),
+        ("$round(15 * 0.285, 2)", 4.27),
+        ("$formatNumber(205 * 0.001, '0.00')", "0.21"),
+        ("$sort([1, 3], function($l, $r) { $l % 2 >= $r % 2 })", [3, 1]),
         ("x ?? 3", 3),
         ("a ?: 3", 3),
         ("$trim(' a\xa0')", "a\xa0"),
@@ -42,3 +45,8 @@ def test_any_argument_is_checked(text):
 )
 def test_odd_inputs_give_the_result_of_jsonata_js(text, result):
     assert compile_jsonata(text)({"a": 0}) == result
+
+
+def test_a_calculation_with_nan_is_an_error():
+    with pytest.raises(ExpressionError, match="must evaluate to a number"):
+        compile_jsonata("{'share': a / a * 100}")({"a": 0})

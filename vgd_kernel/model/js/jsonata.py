@@ -57,6 +57,8 @@ TIMEOUT_MS = 5_000
 _CONTEXT = re.compile(r"\s*\$(flow|global)Context\(\s*([\"'])([A-Za-z_][\w.]*)\2\s*\)\s*\Z")
 _INEXACT = re.compile(
     r"\$(?:eval|formatBase|fromMillis|reduce|spread|toMillis|trim)\b"
+    r"|\$(?:formatInteger|formatNumber|parseInteger|round)\b"
+    r"|\$sort\b.*(?:[<>]=|\$not)"  # a comparison that is true for ties
     r"|\$(?:each|keys)\b|(?:^|[.(\[{,:;=?])\s*\*"  # JavaScript lists integer keys first
     r"""|\$split\b.*(?:""|'')"""  # and splits emoji
     r"|\$number\b(?!\s*\(\s*[^\s)])"  # without an argument that `with_numerals` can check
@@ -64,6 +66,7 @@ _INEXACT = re.compile(
     re.DOTALL,
 )
 """Matches the functions for which only jsonata.js always gives Node-RED's result."""
+_NONZERO = re.compile(r"\s*[0.]*[1-9]")
 _WRITES = re.compile(r"&|\$string\b")
 """Matches string conversions, in which the library writes ``null`` for unsupported values."""
 _INTEGER_KEY = re.compile(r'"\d+\\*":')
@@ -150,7 +153,7 @@ def compile_jsonata(text: str, ctx: Context | None = None) -> Evaluate:
 
 def _compiled_exactly(text: str, ctx: Context | None, moments: Moments | None) -> Evaluate:
     """Use the native library until one of its results may differ from that of jsonata.js."""
-    if not has_jsonatapy() or _INEXACT.search(text):
+    if not has_jsonatapy() or _INEXACT.search(text) or _may_divide_by_zero(text):
         return _compiled_by_reference(text, ctx, moments)
     native = with_numerals(text, lambda text: _compiled(text, ctx, moments))
     reference: Evaluate | None = None
@@ -169,6 +172,12 @@ def _compiled_exactly(text: str, ctx: Context | None, moments: Moments | None) -
         return reference(msg, bindings)
 
     return evaluate
+
+
+def _may_divide_by_zero(text: str) -> bool:
+    """Return whether NaN may arise, with which the native library goes on calculating."""
+    signs = (each for each in tokens(text) if each.text in ("/", "%") and each.after_value)
+    return any(not _NONZERO.match(text, sign.start + 1) for sign in signs)
 
 
 def _has_copies(result: Any, inputs: list[Any]) -> bool:
