@@ -1,0 +1,41 @@
+"""A running total misses no message while its function restarts or changes its engine."""
+
+import asyncio
+from functools import partial
+from itertools import count
+
+import pytest
+from scripted_nodes import core, function
+
+from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.services.contexts.persistence import FilePersister
+
+pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
+
+TOTAL = "flow.set('seen', (flow.get('seen') || '') + msg.payload + ' ');"
+
+
+@pytest.mark.parametrize("first", ["f", "wait"])
+@pytest.mark.parametrize("engines", [("", ""), ("this.x", ""), ("this.x", "this.y")], ids=str)
+async def test_each_message_is_counted(make_palette, tmp_path, engines, first):
+    wait = core("wait", "delay", "f", pauseType="delay", timeout="20", timeoutUnits="milliseconds")
+    saved, numbers = FilePersister(tmp_path / "state"), count()
+    async with make_palette().run([wait, function("f", TOTAL)], persister=saved) as flow:
+        run = flow.run
+
+        async def send():
+            for number in numbers:
+                run.custody.accept(partial(run.send, first, {"payload": number}), lambda: None)
+                await asyncio.sleep(0.002)
+
+        sender = asyncio.create_task(send())
+        for engine in engines * 2:
+            entries = [e | {"func": TOTAL + engine} if e["id"] == "f" else e for e in run.document]
+            await run.deploy(FlowDocument(entries), "full")
+            await run.wait_started()
+            await asyncio.sleep(0.2)
+        sender.cancel()
+        await flow.idle()
+        seen = [*map(int, run.contexts.read("t")["seen"].split())]
+    assert set(seen) == set(range(next(numbers)))
+    assert len(seen) == len(set(seen)) or "delivered again" in "".join(flow.log)
