@@ -37,6 +37,7 @@ IDLE_S = 60.0
 """An idle process exits after this time."""
 
 _POLL_S = 0.05
+_SMALL_ROOM_BYTES = 1.5e9
 _BATCH_ROWS = 32_768
 _CODE_BYTES = 250e6
 _MAX_IDLE_BYTES = 300e6
@@ -58,6 +59,8 @@ class _QueryProcess:
             "POLARS_MAX_HOT_TABLE_SIZE": "262144",  # the rows of further groups are held
             "POLARS_ROW_GROUP_PREFETCH_SIZE": str(2 * pl.thread_pool_size()),
         }
+        if room_bytes < _SMALL_ROOM_BYTES:  # a join holds dozens of batches, of 100,000 rows each
+            budget["POLARS_IDEAL_MORSEL_SIZE"] = "20000"
         self._errors = tempfile.TemporaryFile()  # noqa: SIM115 - until `close`
         self._child = spawn(
             [*command, json.dumps([str(path) for path in sys.path if path])],

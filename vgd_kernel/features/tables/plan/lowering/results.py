@@ -34,6 +34,8 @@ Checks = list[tuple[Query, Check]]
 Warnings = list[tuple[TableStep, list[str]]]
 """The steps that warn, in the order of the chain."""
 
+_SHARED_PASS_ROWS = 2_000_000
+
 
 @dataclass(frozen=True, slots=True)
 class Collected:
@@ -57,7 +59,7 @@ class Verdict:
 
 
 def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verdict]:
-    """Compute a view of a query's labeled result, in the same pass as its last checks.
+    """Compute a view of a query's labeled result, and run its checks.
 
     Raises:
         NotLowered: The data needs pandas from the error's ``step`` on; the result is invalid.
@@ -91,7 +93,7 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
     covered = {each for part, _ in counts for each in _prerequisites(part)}
     postponed = [(part, check) for part, check in counts if part in covered]
     *early, last = _passes(query, [each for each in checks if each not in postponed])
-    for stage in early:
+    for stage in [*early, last] if _has_large_output(query) else early:
         run_pass(stage)
     (result,) = run_pass(last, view)
     for part, check in reversed(counts):
@@ -100,6 +102,16 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
             filled = _prerequisites(part)
             findings |= {each: findings[check] for own, each in postponed if own in filled}
     return result, _replay_on_probes(query, findings)
+
+
+def _has_large_output(query: Query) -> bool:
+    """Return whether millions of rows may reach the output.
+
+    Checks in the same pass would run ahead of it, and polars would hold the rows in between.
+    """
+    parts = list(query.walk())
+    is_grouped = any(not x.passes and x.reach != "row" for x in parts)
+    return not is_grouped and sum(x.rows for x in parts) > _SHARED_PASS_ROWS
 
 
 def _prerequisites(query: Query) -> set[Query]:
