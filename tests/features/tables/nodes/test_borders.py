@@ -762,3 +762,23 @@ def test_an_empty_column_is_subtracted_as_dates_or_days(is_streamed, formula):
     assert outcome(Flow().read_table("a.csv").add_column("x", formula))[0]["x"].to_pylist() == [
         False
     ]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "level"),
+    [
+        ("k;v\na;10,50\n", 'k,v\nb,"1,200"\n', "warnings"),
+        ("k,v\na,10.50\n", "k;v\nb;1.200\n", "warnings"),
+        ("k,v\na,13/01/2024\n", "k,v\nb,02/03/2024\n", "notes"),
+    ],
+)
+def test_a_notation_that_another_file_decides_is_reported(first, second, level):
+    Path("a.csv").write_text(first)
+    Path("b.csv").write_text(second)
+    assert 'b.csv: Column "v" is ambiguous' in "".join(getattr(read_table(".", Options()), level))
+
+
+@pytest.mark.parametrize("cell", ["1.200 €", "1.20 €"])
+def test_an_amount_with_three_places_gets_a_warning(cell):
+    reading = read_table(f"k,v\na,{cell}\nb,950 €\n".encode(), Options())
+    assert ["thousands" in text for text in reading.warnings] == [True] * ("200" in cell)

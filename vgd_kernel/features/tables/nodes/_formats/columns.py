@@ -86,6 +86,10 @@ _NOT_INTEGERS = (
     "is set to integer, but was read as floats, to keep numbers such as 1.5. Set its type to "
     "number, and round it in a formula if needed"
 )
+_THREE_PLACES = (
+    "has amounts that were read with three decimal places, but may have a thousands separator. "
+    'Set "Decimal separator"'
+)
 _DATED_VERSIONS = "may hold versions, but was read as dates. Set the column type to text or date"
 _KINDS = {"integer": "number", "float": "number", "day": "date"}
 _COMMA = (
@@ -164,6 +168,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             typed[column.name] = type_column(column, usual)
             (rule := typed[column.name].rule).is_settled = True
             rule.caveat = rule.caveat or borrowed_order(rule, examples)
+            if rule.decimal and rule.unit and not (rule.is_percent or rule.thousands):
+                rule.caveat = rule.caveat or _THREE_PLACES
         if options.is_strict and not typed[column.name].rule.doubt:  # other files may resolve it
             _require_type(column.name, typed[column.name], options)
         is_guessed = not (options.types.get(column.name) or options.keeps_types)

@@ -145,16 +145,22 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
     for key, name in (("decimal", "decimal"), ("dateOrder", "date_order")):
         if len(guesses := {part.guesses.get(key) for _, part in parts} - {None}) == 1:
             settled[name] = guesses.pop()
-    options_of = {}
+    options_of, separators = {}, {part.guesses.get("separator") for _, part in parts}
     examples = [rule for _, part in parts for rule in part.rules.values()]
     for at, (source, part) in enumerate(parts):
         if settled and any(rule.doubt for rule in part.rules.values()):
             options_of[at] = replace(options, **settled)
             parts[at] = source, (again := _read(source, options_of[at]))
             for name, rule in again.rules.items():
-                is_settled = name in part.rules and part.rules[name].doubt
-                if is_settled and (caveat := borrowed_order(rule, examples)):
+                if name not in part.rules or not part.rules[name].doubt or rule.doubt:
+                    continue
+                if caveat := borrowed_order(rule, examples):
                     again.warnings.append(f"Column {quoted(name)} {caveat}.")
+                elif notation := _NOTATIONS.get(rule.decimal or rule.order):
+                    (again.warnings if len(separators) > 1 else again.notes).append(
+                        f"Column {quoted(name)} is ambiguous, and was read with {notation}, like "
+                        'other tables. If that is wrong, set "Decimal separator" or "Date order".'
+                    )
     kinds: dict[str, dict[str, str]] = {}
     for source, part in parts:
         for label, column in part.frame.items():
