@@ -782,3 +782,14 @@ def test_a_notation_that_another_file_decides_is_reported(first, second, level):
 def test_an_amount_with_three_places_gets_a_warning(cell):
     reading = read_table(f"k,v\na,{cell}\nb,950 €\n".encode(), Options())
     assert ["thousands" in text for text in reading.warnings] == [True] * ("200" in cell)
+
+
+def test_checks_in_their_own_pass_give_the_same_result(is_streamed, monkeypatch):
+    def joined():
+        table = source(k=[1, 1, 2, None], n=[1, 2, 3, 4])
+        return outcome(table.join_tables(table.filter_rows("n < 3"), on="k"))
+
+    expected = joined()
+    assert "multiplies rows" in expected[1]
+    monkeypatch.setattr("vgd_kernel.features.tables.plan.lowering.results._SHARED_PASS_ROWS", 0)
+    assert joined() == expected
