@@ -1,11 +1,13 @@
 """A running total misses no message while its function restarts or changes its engine."""
 
 import asyncio
+import os
+import signal
 from functools import partial
 from itertools import count
 
 import pytest
-from scripted_nodes import core, function
+from scripted_nodes import core, function, guest
 
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.contexts.persistence import FilePersister
@@ -39,3 +41,11 @@ async def test_each_message_is_counted(make_palette, tmp_path, engines, first):
         seen = [*map(int, run.contexts.read("t")["seen"].split())]
     assert set(seen) == set(range(next(numbers)))
     assert len(seen) == len(set(seen)) or "delivered again" in "".join(flow.log)
+
+
+async def test_a_context_is_readable_while_nodejs_exits(palette):
+    start = "context.flow.set('a', 1); context.flow.set('b', 2); msg.payload = process.pid"
+    async with palette.run([guest("g", "out", body=start)]) as flow:
+        (msg,) = await flow.ask("g")
+        os.kill(msg["payload"], signal.SIGKILL)
+        assert flow.run.contexts.read("t") == {"a": 1, "b": 2}

@@ -190,8 +190,7 @@ class NamedStore:
     def read(self, scope: ScopeId) -> Mapping[str, Any]:
         """Return the top-level values, which must not be modified."""
         if self.borrower is not None:
-            for key in self.keys(scope):
-                self.borrower.fetch(self, scope, key, to_change=False)
+            self._recall(scope, None)
         values = self.record(scope)
         if self.on_got is not None:
             for key, value in values.items():
@@ -225,10 +224,14 @@ class NamedStore:
     def reload(self, scope: ScopeId, keys: Iterable[str] | None) -> None:
         """Fetch what other writers have changed under some keys, or under all."""
         if self.borrower is not None:
-            for key in self.keys(scope) if keys is None else keys:
-                self.borrower.fetch(self, scope, key, to_change=False)
+            self._recall(scope, keys)
         if self._refresh is not None:
             self._refresh(scope)
+
+    def _recall(self, scope: ScopeId, keys: Iterable[str] | None) -> None:
+        for key in self.keys(scope) if keys is None else keys:
+            if self.borrower is not None:  # any recall may find that its process has exited
+                self.borrower.fetch(self, scope, key, to_change=False)
 
     def claim(self, scope: ScopeId, key: Any) -> None:
         """Recall a key from the borrower before its value is replaced."""
