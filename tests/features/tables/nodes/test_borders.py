@@ -793,3 +793,40 @@ def test_checks_in_their_own_pass_give_the_same_result(is_streamed, monkeypatch)
     assert "multiplies rows" in expected[1]
     monkeypatch.setattr("vgd_kernel.features.tables.plan.lowering.results._SHARED_PASS_ROWS", 0)
     assert joined() == expected
+
+
+@pytest.mark.parametrize("rows", [3, 30_001])
+@pytest.mark.parametrize("ending", ["DHL Total,1\nb,1", "Amount due,1", "To pay,SUM", "Totally,1"])
+def test_a_total_with_another_label_gets_a_warning(is_streamed, rows, ending):
+    Path("a.csv").write_text("k,v\n" + "a,1.25\n" * rows + ending.replace("SUM", str(rows * 1.25)))
+    assert outcome(Flow().read_table("a.csv"))[1].count("count values twice") == (
+        "ly" not in ending
+    )
+
+
+@pytest.mark.parametrize(
+    ("cells", "warning"),
+    [
+        (["01.02.03", "02.01.04", "12.05.01"], "may hold codes"),
+        (["2024-03-01 08:00-12:00", "2024-03-01 13:00-17:00"], "range of times"),
+    ],
+)
+def test_codes_and_ranges_that_parse_as_dates_get_a_warning(cells, warning):
+    text = "slot,n\n" + "".join(f"{cell},1\n" for cell in cells)
+    assert warning in "".join(read_table(text.encode(), Options()).warnings)
+
+
+def test_the_units_and_codes_in_number_formats_are_not_lost_silently():
+    book = openpyxl.Workbook()
+    for row in (["w", "code", "fee", "net"], [1, 901.1, 5, "100.50"], [1, 8471.3, 6]):
+        book.active.append(row)
+    formats = {"A2": '0 "kg"', "A3": '0" t"', "B2": "0000.00", "B3": "0000.00", "C2": "0 €"}
+    for cell, format in formats.items():
+        book.active[cell].number_format = format
+    book.active.merge_cells("D2:D3")
+    book.save("a.xlsx")
+    reading = read_table("a.xlsx", Options())
+    assert reading.frame["code"].tolist() == ["0901.10", "8471.30"]
+    assert '"kg", "t"' in reading.warnings[0]
+    assert 'Merged numbers in "net"' in reading.warnings[1]
+    assert "C was read without its unit, €" in "".join(reading.notes)

@@ -183,6 +183,10 @@ def _scan_file(
         not label or re.match(TOTAL, label) or re.match(MEAN, label)
     ):
         raise NotScannedError("the last row may be a total")
+    numbers = reading.frame.select_dtypes("number", exclude="timedelta").astype("float64").abs()
+    is_large = (numbers[-1:].sum() >= numbers[:-1].sum()) & (numbers[:-1].gt(0).sum() > 2)
+    if options.footer_rows is None and is_large.any():
+        raise NotScannedError("the last row is large enough to be a total")
 
     def blocks() -> Iterator[pl.LazyFrame]:
         for block in _blocks(file.path, len(ends) - len(body)):

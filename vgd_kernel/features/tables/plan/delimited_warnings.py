@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.columns import (
     zero_note,
 )
 from vgd_kernel.features.tables.nodes._formats.delimited import NOT_A_NUMBER
-from vgd_kernel.features.tables.nodes._formats.files import subtotal_warning
+from vgd_kernel.features.tables.nodes._formats.files import MAY_BE_TOTAL, subtotal_warning
 from vgd_kernel.features.tables.nodes._formats.kinds import KINDS, kind_counts, likely_kind
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     count,
@@ -33,7 +33,6 @@ from vgd_kernel.features.tables.nodes._formats.numbers import (
     spelling_styles,
 )
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, quoted
-from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
 from vgd_kernel.features.tables.plan.files import NotScannedError
 
 _MAX_WORD_BYTES = 1000
@@ -152,8 +151,8 @@ class CellChecks:
             return
         frame = block.select(pl.selectors.by_name(*{*labels, *doubtful})).collect()
         for name in labels:
-            if count(matches(_cells(frame[name].unique()), TOTAL)):
-                at = matches(column := _cells(frame[name]), TOTAL).index(True).as_py()
+            if count(matches(_cells(frame[name].unique()), MAY_BE_TOTAL)):
+                at = matches(column := _cells(frame[name]), MAY_BE_TOTAL).index(True).as_py()
                 self._subtotals[name] = subtotal_warning(lines[at], column[at].as_py())
         for name in doubtful:
             self._counts[name].update(kind_counts(frame[name].to_arrow()), rows=len(lines))
@@ -236,7 +235,7 @@ def _are_words(shapes: set[str]) -> bool:
     """Return whether cells need no quotes, and are neither values nor totals with any digits."""
     counts = kind_counts(cells := _cells(pl.Series(list(shapes), dtype=pl.String)))
     is_text = counts["filled"] > 0 and not any(counts[kind] for kind in KINDS)
-    return is_text and not count(matches(cells, rf'{TOTAL}|[,;|"\\]'))
+    return is_text and not count(matches(cells, rf'{MAY_BE_TOTAL}|[,;|"\\]'))
 
 
 def _other_style(style: int | str, decimal: str) -> str:

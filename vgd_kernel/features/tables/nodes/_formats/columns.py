@@ -17,6 +17,7 @@ import pyarrow.compute as pc
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
 from vgd_kernel.features.tables.nodes._formats.dates import (
     GUESSED_ZONE,
+    MIXED_ZONES,
     MixedDatesError,
     read_dates,
     wall_clock,
@@ -90,6 +91,7 @@ _THREE_PLACES = (
     "has amounts that were read with three decimal places, but may have a thousands separator. "
     'Set "Decimal separator"'
 )
+_DATED_CODES = "may hold codes, but was read as dates. Set the column type to text or date"
 _DATED_VERSIONS = "may hold versions, but was read as dates. Set the column type to text or date"
 _KINDS = {"integer": "number", "float": "number", "day": "date"}
 _COMMA = (
@@ -222,7 +224,10 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
         if may_be_list and is_guessed and not (options.decimal or rule.thousands or rule.unit):
             rule.caveat = rule.caveat or _COMMA
         if is_guessed and column.texts is not None:
-            rule.caveat = rule.caveat or _ambiguity_caveat(column.texts, rule, options)
+            if rule.caveat in ("", MIXED_ZONES):
+                rule.caveat = _ambiguity_caveat(column.texts, rule, options) or rule.caveat
+            if _may_be_dotted_codes(column, rule) and not options.date_order:
+                rule.caveat = rule.caveat or _DATED_CODES
             if rule.formats == ["%Y.%m.%d"] and is_version_name(column.name):
                 rule.caveat = rule.caveat or _DATED_VERSIONS
         _report(column.name, typed[column.name], reading)
@@ -321,6 +326,14 @@ def _same_text_caveat(cells: Sequence[Any]) -> str:
         f"has the value {min(same)} and the text {quoted(min(same))}, which became the same text. "
         f"Set the column type to text, or turn on {KEEP_TYPES}"
     )
+
+
+def _may_be_dotted_codes(column: Column, rule: Rule) -> bool:
+    """Return whether dates such as 01.02.03 have neither a telling name nor recent years."""
+    is_short = any(re.fullmatch(r"%[dmy]\.%[dm]\.%[dy]", each) for each in rule.formats)
+    if not is_short or _DATE_NAME.search(column.name):
+        return False
+    return bool(count(matches(column.texts, r"\.[01]\d\s*$")))
 
 
 def _ambiguity_caveat(texts: Any, rule: Rule, options: Options) -> str:

@@ -39,7 +39,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL
+from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, TOTAL_WORD
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -73,6 +73,11 @@ _DURATION = pa.duration("us")
 _LARGE_ROWS = 200_000
 _FEW_ROWS = 5
 _STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
+MAY_BE_TOTAL = (
+    rf"{TOTAL}|^.{{1,40}} {TOTAL_WORD} ?:?$|^(?:amount|balance) due:?$|^\w+(?:summe|betrag):?$"
+)
+"""Also matches labels that only get a warning, such as Excel's subtotal "North Total"."""
+
 _SMALL_BYTES = 2**20
 
 
@@ -371,10 +376,23 @@ def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Rea
     if len(texts) == len(typed):
         return
     for column in texts[:2]:
-        if count(matches(pc.unique(column), TOTAL)):
-            at = pc.index(matches(column, TOTAL), True).as_py()
+        if count(matches(pc.unique(column), MAY_BE_TOTAL)):
+            at = pc.index(matches(column, MAY_BE_TOTAL), True).as_py()
             reading.warnings.append(subtotal_warning(cells.rows[at], column[at].as_py()))
             return
+    for name, each in typed.items() if texts and cells.total is None else ():
+        if each.rule.kind == "number" and _ends_with_sum(each.values):
+            reading.warnings.append(subtotal_warning(cells.rows[-1], texts[0][-1].as_py() or name))
+            return
+
+
+def _ends_with_sum(values: Any) -> bool:
+    """Return whether the last number is the sum of the others, with too many digits for chance."""
+    last = float(values[-1].as_py() or 0) if len(values) > 3 else 0
+    if len(f"{last:.12g}".replace(".", "").strip("-0")) < 3:
+        return False
+    others = values[:-1].cast(pa.float64(), safe=False)
+    return math.isclose(pc.sum(others).as_py() or 0, last) and count(pc.not_equal(others, 0)) > 2
 
 
 def subtotal_warning(number: int, label: str) -> str:

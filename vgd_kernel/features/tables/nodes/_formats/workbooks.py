@@ -16,6 +16,7 @@ import pyarrow as pa
 from vgd_kernel.features.tables.nodes._formats.cells import Cells
 from vgd_kernel.features.tables.nodes._formats.grid import cells_of
 from vgd_kernel.features.tables.nodes._formats.layout import find_header
+from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -28,8 +29,8 @@ from vgd_kernel.model.python.libraries import import_failure
 MAX_CELLS = 50_000_000
 """Limit on a sheet's cells, because each becomes a Python object."""
 
-_CURRENCY = re.compile(r"(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$")
-"""A symbol in a number format; ``[$-409]`` only names a locale."""
+_UNIT = re.compile(r'(?<=\[\$)[^\]-]+|[€£¥₹₩₽]|(?<!\[)\$|(?:(?<=[0 ]")|(?<=0" ))[^\W\d]\w*(?=")')
+"""A currency or unit in a number format; ``[$-409]`` only names a locale."""
 
 _CODE_FORMAT = re.compile(r'(?:\\?\()?00+(?:(?:\\[-./ )]|[- )]|"[-./ ]")+0+)*')
 """A number format that pads with zeros, such as ``00000`` or ``00000-0000``."""
@@ -110,7 +111,7 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
             if left < len(below):  # a cell that spans rows is the value of each
                 below[left] = rows[top][left]
                 reading.irregularity = "it has cells merged across rows"
-                if type(below[left]) in (int, float):
+                if looks_like_number(str(below[left])):
                     repeated.update(x or f"column {left + 1}" for x in header.names[left:][:1])
     if repeated:
         (reading.warnings if repeated - options.types.keys() else reading.notes).append(
@@ -137,9 +138,9 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                 xml = archive.read(part)
                 marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
                 if part == "xl/styles.xml":
-                    symbols = set(_CURRENCY.findall(html.unescape(xml.decode(errors="replace"))))
+                    symbols = set(_UNIT.findall(html.unescape(xml.decode(errors="replace"))))
                     symbols.update("$" * bool(re.search(rb'<xf numFmtId="(?:[5-8]|4[24])"', xml)))
-                    marks.update(["currencies"] * (len(symbols) > 1))
+                    marks.update(["units"] * (len(symbols) > 1))
     if "formula" in marks:
         reading.warnings.append(
             "The workbook contains formulas that were never calculated, so their cells are empty. "
@@ -149,7 +150,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         return
     from openpyxl import load_workbook
 
-    currencies: dict[str, set[str]] = {}
+    units: dict[str, set[str]] = {}
     with (
         path.open("rb") as file,
         contextlib.closing(load_workbook(file, read_only=True, data_only=True)) as book,
@@ -158,8 +159,8 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         for row, cells in zip(rows, book[name].iter_rows(), strict=False):
             for at, cell in enumerate(cells[: len(row)]):
                 if isinstance(cell.value, int | float):
-                    own = currencies.setdefault(cell.column_letter, set())
-                    own.update(_CURRENCY.findall(cell.number_format))
+                    own = units.setdefault(cell.column_letter, set())
+                    own.update(_UNIT.findall(cell.number_format))
                 is_clock = isinstance(cell.value, datetime) and isinstance(row[at], time)
                 if is_clock and cell.value < book.epoch and _NEGATIVE not in reading.warnings:
                     reading.warnings.append(_NEGATIVE)
@@ -167,17 +168,31 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                     row[at] = cell.value
                 elif type(cell.value) is int and _CODE_FORMAT.fullmatch(cell.number_format):
                     row[at] = str(cell.value).zfill(cell.number_format.count("0"))
+                elif type(cell.value) in (int, float) and (
+                    mask := re.fullmatch(r"0{4,}\.(0+)", cell.number_format)
+                ):
+                    row[at] = _padded(cell.value, len(mask[0]), len(mask[1]))
                 else:
                     continue
                 reading.irregularity = (
                     "it has error values, or leading zeros that come from cell formatting"
                 )
     reading.warnings += [
-        f"The sheet's column {letter} is formatted with several currencies, {listed(sorted(own))}, "
-        "but only its numbers were read. Put the currency in a column of its own."
-        for letter, own in currencies.items()
+        f"The sheet's column {letter} is formatted with several currencies or units, "
+        f"{listed(sorted(own))}, but only its numbers were read. Put them in a column of their own."
+        for letter, own in units.items()
         if len(own) > 1
     ]
+    reading.notes += [
+        f"The sheet's column {letter} was read without its unit, {min(own)}."
+        for letter, own in units.items()
+        if len(own) == 1
+    ]
+
+
+def _padded(number: float, width: int, places: int) -> float | str:
+    """Return a code such as 0901.10 as it is shown, unless that hides digits."""
+    return f"{number:0{width}.{places}f}" if round(number, places) == number else number
 
 
 def _first_table(book: Any, names: list[str]) -> Any:
