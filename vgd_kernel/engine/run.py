@@ -788,6 +788,7 @@ class Run:
 
     async def _stop(self) -> None:
         self.halt()
+        self._starter.hosts.refresh_held()
         self.tracer.close()
         self._components.timers.cancel()
         await self._folder.stepping(close_nodes(self._components))

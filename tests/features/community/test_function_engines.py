@@ -1418,3 +1418,30 @@ async def test_an_array_with_a_million_holes_is_restored(make_palette, tmp_path,
         saved = FilePersister(tmp_path / "state")
         async with make_palette().run([FUNCTION | {"func": code}], persister=saved) as flow:
             assert (await flow.ask("f"))[0]["payload"] == count
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(
+    ("holder", "release"),
+    [
+        ({"type": "delay", "pauseType": "delay", "timeout": "600"}, {"flush": True}),
+        ({"type": "join", "mode": "custom", "build": "array"}, {"complete": True}),
+        ({"type": "batch", "mode": "count", "count": 2}, {"payload": 0}),
+    ],
+)
+async def test_a_held_message_is_saved_with_later_changes(make_palette, tmp_path, holder, release):
+    code = "flow.set('alarm', msg.payload = {state: 'raised'}); return msg"
+    entries = [
+        FUNCTION | {"func": code, "wires": [["h", "out"]]},
+        FUNCTION | {"id": "g", "func": "flow.get('alarm').state = 'cleared'; return msg"},
+        holder | {"id": "h", "wires": [["out"]]},
+    ]
+    for steps in ([("f", {}), ("g", {})], [("h", dict(release))]):
+        saved = FilePersister(tmp_path / "state")
+        async with make_palette().run(entries, persister=saved, settles=False) as flow:
+            for step in steps:
+                flow.messages.clear()
+                flow.run.send(*step)
+                await flow.until(lambda: flow.messages)
+                await saved.flush()
+    assert "cleared" in str(flow.messages[0]["payload"])

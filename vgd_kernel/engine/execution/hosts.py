@@ -34,6 +34,7 @@ from vgd_kernel.model.js.fast_path import Analysis
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.buffering import message_in
 from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.services import FlowLimits
@@ -182,6 +183,14 @@ class Hosts:
     def _refresh(self, id: str, msgs: Iterable[Message]) -> None:
         if self._host is not None:
             self._host.refresh(id, msgs)
+
+    def refresh_held(self) -> None:
+        """Before the last save, update the held messages whose objects Node.js has changed."""
+        holders = self._components.contexts.holders
+        for id in self.islands.refreshed & holders.keys():
+            held, mode = holders[id]
+            self._refresh(id, filter(None, map(message_in, held())))
+            holders[id] = partial(held), mode  # a `Backlog` would be taken as unchanged
 
     def _is_confined(self, plan: Plan) -> bool:
         return flow_policy(plan, self._services.get(Policy, TRUSTED)).confined

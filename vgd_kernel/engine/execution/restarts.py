@@ -19,7 +19,7 @@ _REPAIR = (
 )
 _COPIES = (
     "Its messages waited over a restart, so their objects are now copies, not those in the "
-    "context. Look them up there by ID."
+    "context. After a crash, they also lack recent changes. Look them up there by ID."
 )
 
 

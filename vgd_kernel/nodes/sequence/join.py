@@ -226,6 +226,12 @@ class Joiner:
             group.waiting = record["waiting"]
             if "due" in record:
                 self._arm(record["id"], record["due"])
+        ctx.on_close(self._refresh_groups)
+
+    def _refresh_groups(self) -> None:
+        if refresh := self._ctx.refresh:
+            for group in self._groups.values():
+                group.refresh(refresh)
 
     def _held(self) -> Iterator[dict[str, Any]]:
         """Yield the groups to save. Input messages are included only if a complete node listens."""

@@ -105,7 +105,8 @@ def why_busy(worker: str, active: Collection[str], limit_s: float) -> str:
     where = " in " + " or ".join(f'"{id}"' for id in sorted(active)) if active else ""
     return (
         f"worker {worker} is busy with a long call{where}; its flows continue when the call "
-        f"returns, and it is terminated after {limit_s:g} s. Run slow nodes in a process"
+        f"returns, and it is terminated after {limit_s:g} s. If this lasts beyond start-up, run "
+        "slow nodes in a process"
     )
 
 

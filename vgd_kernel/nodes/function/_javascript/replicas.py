@@ -259,7 +259,7 @@ class Replica:
             self.refresh((key,))
             if self.engine.isolates and (text := self._request("exact", key)):
                 return self.engine.value_of(text)
-        return ObjectValue("instance", name="Map, Set, timer or other non-JSON value")
+        return ObjectValue("instance", name="Map, Set, timer, sparse array or other non-JSON value")
 
     def close(self) -> None:
         """Fetch what only the engine has, and leave the mirror."""
