@@ -12,9 +12,12 @@ from vgd_kernel.model import (
     Node,
     NodeSpec,
     Receive,
+    Timer,
     config_field,
     text_field,
 )
+from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.js.values import parse_float, truthy
@@ -39,6 +42,18 @@ _OWN = {
 
 _QOS = {0: 0, 1: 1, 2: 2, "0": 0, "1": 1, "2": 2}
 """Fast lookup for the usual QoS values."""
+
+_CONNECT_S = 30.0
+_DROPPED = "The broker is not connected, so the message was dropped. Check its address and login."
+
+
+def _keep_running(ctx: Context) -> Timer | None:
+    """Return a timer that makes a job wait for the connection; other runs need none."""
+    try:
+        ctx.service(EndsWhenIdle)
+    except PlatformError:
+        return None
+    return ctx.after(_CONNECT_S, lambda: None)
 
 
 class MqttOut(Node):
@@ -121,8 +136,13 @@ class MqttOut(Node):
             return
 
         release = platform(ctx).hold(msg) if message.qos else None
+        wait = None if broker.is_connected or broker.can_connect else _keep_running(ctx)
 
         def done(error: BaseException | None) -> None:
+            if wait is not None:
+                wait.cancel()
+                if error is None and not broker.is_connected:
+                    ctx.log(_DROPPED, level="warn", msg=msg)
             if release is not None:
                 deliveries = platform(ctx).deliveries
                 if error is not None and deliveries and deliveries.is_stopping(ctx.id):
