@@ -50,3 +50,8 @@ def test_odd_inputs_give_the_result_of_jsonata_js(text, result):
 def test_a_calculation_with_nan_is_an_error():
     with pytest.raises(ExpressionError, match="must evaluate to a number"):
         compile_jsonata("{'share': a / a * 100}")({"a": 0})
+
+
+def test_a_buffer_has_a_length():
+    assert compile_jsonata("a.length")({"a": b"abcd"}) == 4
+    assert compile_jsonata("a.length = 4")({"a": b"abcd"}) is True

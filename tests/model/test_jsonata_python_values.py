@@ -37,3 +37,17 @@ def test_looking_into_a_table_is_reported_once(text, warnings):
             run.send("in", {"payload": pd.DataFrame({"a": [1, 2]})})
         assert run.wait(60)
         assert sum("cannot read the DataFrame" in str(line) for line in run.logs()) == warnings
+
+
+@pytest.mark.parametrize("value", [b"ab", datetime.datetime(2026, 1, 2, tzinfo=datetime.UTC)])
+@pytest.mark.parametrize(
+    ("text", "warnings"),
+    [("$keys(payload)", 1), ("$substring('a' & payload, 2)", 1), ("[1 + 1, payload]", 0)],
+)
+def test_looking_into_a_buffer_or_date_is_reported(value, text, warnings):
+    flow = Flow("buffer")
+    flow.inject(name="in").change(result=expr.jsonata(text))
+    with flow.run() as run:
+        run.send("in", {"payload": value})
+        assert run.wait(60)
+        assert sum("cannot look into" in str(line) for line in run.logs()) == warnings

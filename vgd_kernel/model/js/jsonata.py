@@ -67,6 +67,9 @@ _INEXACT = re.compile(
 )
 """Matches the functions for which only jsonata.js always gives Node-RED's result."""
 _NONZERO = re.compile(r"\s*[0.]*[1-9]")
+_LOOKS_INSIDE = (
+    r"contains|each|keys|length|lookup|match|pad|replace|sift|split|spread|substring\w*|\w+case"
+)
 _WRITES = re.compile(r"&|\$string\b")
 """Matches string conversions, in which the library writes ``null`` for unsupported values."""
 _INTEGER_KEY = re.compile(r'"\d+\\*":')
@@ -423,6 +426,7 @@ class Stash:
         self._keeps_undefined = keeps_undefined
         self.values: list[Any] = []
         self.table_keys: list[str] = []
+        self.opaque_keys: list[str] = []  # of buffers and dates
         self._around: set[int] = set()
         self._originals: dict[int, tuple[Any, Any]] = {}
 
@@ -452,6 +456,8 @@ class Stash:
                 return self._hidden(own)
             if isinstance(key, str) and hasattr(type(value), "itertuples"):
                 self.table_keys.append(key)
+            elif isinstance(key, str) and isinstance(value, (bytes, bytearray, datetime)):
+                self.opaque_keys.append(key)
             self.values.append(value)
             return {_MARK: len(self.values) - 1}
         self._around.add(id(value))
@@ -499,7 +505,7 @@ class Stash:
 
 
 def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:
-    """Return a function that warns, once for each key, if an expression looks into a DataFrame."""
+    """Return a function that warns, once for each key, if an expression looks into a marker."""
 
     @lru_cache
     def check(key: str) -> None:
@@ -512,7 +518,20 @@ def _table_warning(text: str, ctx: Context | None) -> Callable[[Stash], None]:
                 level="warn",
             )
 
+    @lru_cache
+    def check_opaque(key: str) -> None:
+        name = rf"\b{re.escape(key)}\b"
+        inside = rf"{name}\s*\.\s*(?:[*`\"']|length\b|\w+\()|\$(?:{_LOOKS_INSIDE})\(.*{name}(?!\.)"
+        if ctx is not None and re.search(inside, text, re.DOTALL):
+            ctx.log(
+                f'Unlike in Node-RED, JSONata cannot look into the buffer or date in "{key}", or '
+                "into its text. Use a function node for that.",
+                level="warn",
+            )
+
     def warn(stash: Stash) -> None:
+        for key in stash.opaque_keys:
+            check_opaque(key)
         for key in stash.table_keys:
             check(key)
 

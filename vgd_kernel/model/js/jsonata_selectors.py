@@ -76,9 +76,12 @@ def _path(text: str, compile: Compile) -> Evaluate | None:
     def follow(msg: Message, bindings: dict[str, Any] | None = None) -> Any:
         value: Any = msg
         for key in keys:
-            if type(value) is not dict:
+            if type(value) is dict:
+                value = value.get(key, UNDEFINED)
+            elif key == "length" and isinstance(value, (bytes, bytearray)):
+                value = len(value)
+            else:
                 return evaluate(msg, bindings)  # usually a list
-            value = value.get(key, UNDEFINED)
         return value
 
     return follow
@@ -312,6 +315,8 @@ class Formula:
             for key in keys:
                 if type(value) is dict:
                     value = value.get(key, UNDEFINED)
+                elif key == "length" and isinstance(value, (bytes, bytearray)):
+                    value = len(value)
                 else:
                     _plain(value)  # a scalar has no properties
                     return UNDEFINED
