@@ -159,7 +159,7 @@ def _started_s() -> float:
     import psutil  # type: ignore[import-untyped]  # it has no types
 
     started_s: float = psutil.Process().create_time()
-    if sys.platform == "linux":  # psutil counts from a boot time that is rounded down to seconds
+    if hasattr(time, "CLOCK_BOOTTIME"):  # psutil counts from a boot time in whole seconds
         started_s += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
     return started_s
 
