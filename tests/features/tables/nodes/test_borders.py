@@ -830,3 +830,23 @@ def test_the_units_and_codes_in_number_formats_are_not_lost_silently():
     assert '"kg", "t"' in reading.warnings[0]
     assert 'Merged numbers in "net"' in reading.warnings[1]
     assert "C was read without its unit, €" in "".join(reading.notes)
+
+
+@pytest.mark.parametrize(
+    ("order", "number", "time"),
+    [
+        ("seconds", 1743465600, "00:00"),
+        ("seconds", 1743465600.123, "00:00:00.123"),
+        ("milliseconds", 1743465600000.1, "00:00:00.0001"),
+        ("excel", 45748.3333333333, "08:00"),
+    ],
+)
+def test_times_from_numbers_have_no_binary_noise(is_streamed, order, number, time):
+    table, _ = outcome(source(t=[number, None]).dates_and_text("t", action="read", order=order))
+    assert table["t"].to_pylist() == [pd.Timestamp(f"2025-04-01 {time}"), None]
+
+
+def test_a_map_is_split_into_columns():
+    maps = pa.array([[("a", 1)], None, [("b", 2)]], pa.map_(pa.string(), pa.int64()))
+    table, _ = outcome(source(m=maps).dates_and_text("m", action="columns"))
+    assert table.to_pydict() == {"m.a": [1, None, None], "m.b": [None, None, 2]}

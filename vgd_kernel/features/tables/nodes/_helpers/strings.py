@@ -155,6 +155,8 @@ def split_fields(table: Any, name: str, prefix: str) -> Any:
         fields = from_arrow(pa.table({prefix: pa.array(table[name])}).flatten())
     else:
         cells = table[name].to_numpy(object, na_value=None)
+        if table[name].dtype.name.startswith("map"):
+            cells = [dict(pairs or ()) for pairs in pa.array(table[name]).to_pylist()]
         if not all(cell is None or isinstance(cell, dict) for cell in cells):
             raise ValueError(f'column "{name}" has other values than objects')
         keys = dict.fromkeys(key for cell in cells for key in cell or ())
