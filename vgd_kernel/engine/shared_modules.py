@@ -18,6 +18,7 @@ from types import FunctionType, ModuleType
 
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.system import patches
+from vgd_kernel.system.host import started_at_s
 
 
 def stamp_of(file: Path) -> tuple[int, int] | None:
@@ -111,7 +112,7 @@ class SharedModules:
         """Replace joblib's workers after an edit, also of a module that only they import."""
         files = (*imported, *self._folder.glob("*.py"), *self._folder.glob("*/__init__.py"))
         newest_s = max(map(_modified_s, files), default=0.0)
-        if newest_s > (self._newest_s or _started_s()):
+        if newest_s > (self._newest_s or started_at_s()):
             self._newest_s = newest_s
             patches.retire_joblib_workers()
 
@@ -123,7 +124,7 @@ class SharedModules:
         if file.suffix != ".py":
             return False
         # The user has imported it at an unknown time, but an import updates the bytecode.
-        if modified_s <= max(_compiled_s(file), _started_s()):
+        if modified_s <= max(_compiled_s(file), started_at_s()):
             return False
         if _is_newer_than_bytecode(file):
             return True
@@ -153,15 +154,6 @@ def _modules_of(values: Sequence[object]) -> set[str]:
     """Return the names of the modules among some values, and those of functions and classes."""
     modules = {value.__name__ for value in values if type(value) is ModuleType}
     return modules | {str(x.__module__) for x in values if type(x) in (FunctionType, type)}
-
-
-def _started_s() -> float:
-    import psutil  # type: ignore[import-untyped]  # it has no types
-
-    started_s: float = psutil.Process().create_time()
-    if hasattr(time, "CLOCK_BOOTTIME"):  # psutil counts from a boot time in whole seconds
-        started_s += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
-    return started_s
 
 
 def _compiled_s(file: Path) -> float:

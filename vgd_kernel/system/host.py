@@ -51,6 +51,16 @@ def usable_cores() -> int:
     return os.cpu_count() or 1
 
 
+def started_at_s() -> float:
+    """Return when this process started, on the clock of files' modification times."""
+    import psutil  # type: ignore[import-untyped]  # it has no types
+
+    started_s: float = psutil.Process().create_time()
+    if sys.platform == "linux":  # psutil counts from a boot time in whole seconds
+        started_s += time.time() - time.clock_gettime(time.CLOCK_BOOTTIME) - psutil.boot_time()
+    return started_s
+
+
 def whole_environment() -> dict[str, str]:
     """Return all environment variables, including secrets, for the platform's own processes."""
     return dict(os.environ)
