@@ -426,3 +426,17 @@ async def test_a_stop_keeps_the_debug_messages_that_node_js_has_batched(palette)
         flow.run.send("late", {"payload": str(done)})
         await until(done.exists)
     assert payloads(flow.messages) == ["first", 0, 1, 2, 3, 4]
+
+
+@pytest.mark.parametrize("broker", ["a", "b"])
+async def test_branches_that_meet_in_a_connection_get_a_warning_about_order(palette, broker):
+    entries = [
+        *({"id": id, "type": "mqtt-broker", "broker": "127.0.0.1"} for id in "ab"),
+        guest("g") | {"wires": [["filter", "pump"]]},
+        core("filter", "rbe", "valve"),
+        core("valve", "mqtt out", broker="a"),
+        core("pump", "mqtt out", broker=broker),
+    ]
+    plan = compile_flow(FlowDocument(entries), palette.registry, {})
+    warnings = find_islands(plan, Guarantees(is_deployed=True)).warnings
+    assert [x.node for x in warnings if "order matters" in str(x)] == ["filter"] * (broker == "a")

@@ -14,8 +14,8 @@ from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.js.fast_path import may_keep_objects
 
 _REPAIR = (
-    "If restored state blocks the flow, `vgd start NAME --clear-context KEY` deletes a key, and a "
-    "Full deploy resets the nodes. With a state file, delete that."
+    "If restored state blocks a deployment, `vgd start NAME --clear-context KEY` deletes a key, "
+    "and a Full deploy resets the nodes. With a state file, delete that."
 )
 _COPIES = (
     "Its messages waited over a restart, so their objects are now copies, not those in the "

@@ -9,7 +9,7 @@ it, or lacks something that the run promises for it (`Guarantees`).
 from __future__ import annotations
 
 import re
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Callable, Collection, Container, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Literal, NamedTuple
@@ -227,10 +227,20 @@ def _reordering(plan: Plan, islands: Islands, sharing: Collection[str]) -> Itera
         related = _reach(receivers, forks, without=timed - before)
         users = {each for each in related if _names_context(nodes[each].entry)}
         merges = any(len(senders[each] & related) > 1 for each in after)
+        places = Counter(filter(None, (_destination(nodes[each]) for each in related)))
+        merges = merges or any(places[_destination(nodes[each])] > 1 for each in after)
         has_race = len(users) > 1 and not users.isdisjoint(after)
         hosted = len(islands.hosted & related)
         if (hosted and (merges or has_race)) or (hosted > 1 and id in sharing):
             yield node
+
+
+def _destination(node: NodePlan) -> str:
+    """Return the connection or file in which an output's messages meet those of other outputs."""
+    if node.builtin_type not in ("file", "mqtt out", "tcp out", "udp out", "websocket out"):
+        return ""
+    fields = ("type", "addr", "broker", "client", "filename", "host", "port", "server")
+    return repr([node.entry.get(field) for field in fields])
 
 
 def _may_send_at_once(node: NodePlan) -> bool:
