@@ -16,7 +16,8 @@ from waiting import until
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.engine.planning.compile import compile_flow
-from vgd_kernel.engine.planning.islands import Guarantees, find_islands
+from vgd_kernel.engine.planning.islands import Guarantees, choose_engines, find_islands
+from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.security.confinement import Policy
@@ -438,5 +439,5 @@ async def test_branches_that_meet_in_a_connection_get_a_warning_about_order(pale
         core("pump", "mqtt out", broker=broker),
     ]
     plan = compile_flow(FlowDocument(entries), palette.registry, {})
-    warnings = find_islands(plan, Guarantees(is_deployed=True)).warnings
+    warnings = choose_engines(plan, Guarantees(is_deployed=True), runtime_services()).warnings
     assert [x.node for x in warnings if "order matters" in str(x)] == ["filter"] * (broker == "a")
