@@ -91,7 +91,7 @@ _METHODS = (
     r"|to(?:Exponential|Fixed|Precision|Reversed|Sorted|Spliced|WellFormed|\w*Case|\w*String)"
     r"|valueOf|with|__\w+__"
 )
-"""What strings, numbers, arrays and objects inherit, and their copies in Python lack."""
+"""The inherited methods of strings, numbers, arrays and objects, which Python copies lack."""
 
 _INHERITED = re.compile(
     rf"""(?:^|{{{{[{{&#^\s]*)[\w$.[\]'"]+(?:\.|\[['"])(?:{_METHODS})\b(?!\()"""

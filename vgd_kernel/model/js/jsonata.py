@@ -178,7 +178,7 @@ def _compiled_exactly(text: str, ctx: Context | None, moments: Moments | None) -
 
 
 def _may_divide_by_zero(text: str) -> bool:
-    """Return whether NaN may arise, with which the native library goes on calculating."""
+    """Return whether NaN may arise, which the native library accepts as an operand."""
     signs = (each for each in tokens(text) if each.text in ("/", "%") and each.after_value)
     return any(not _NONZERO.match(text, sign.start + 1) for sign in signs)
 
