@@ -11,3 +11,11 @@ def test_only_values_that_json_cannot_express_are_inspected():
     with flow.run() as run:
         assert run.wait(PATIENCE_S)
         assert [line.text for line in run.logs()] == ['{"a":1}', "{ a: undefined }", "[ NaN ]"]
+
+
+def test_long_text_is_logged_whole():
+    flow = Flow()
+    flow.inject(once=True).function("try { node.warn('x'.repeat(3000)) } catch (error) {}")
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert [line.text for line in run.logs()] == ["x" * 3000]

@@ -80,7 +80,8 @@ const vgd = (globalThis.__vgd = {
       }
     };
     const log = level => said => {
-      const text = isError(said) ? String(said) : encodeObject({ msg: said }).msg;
+      const isText = isError(said) || typeof said === 'string';
+      const text = isText ? String(said) : encodeObject({ msg: said }).msg;
       const isEncoded = typeof said === 'object' && String(text).includes('"__enc__":true');
       if (isEncoded && !isError(said)) self.op('l', level, null, inspectable(said));
       else self.op('l', level, text, level === 'warn' ? inspectable(said) : null);
