@@ -72,9 +72,9 @@ class ConfinedConnection:
             lambda: [Fetched.unpacked(*each).result(database) for each in packed]
         )
 
-    async def tables(self) -> list[dict[str, Any]]:
+    async def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
         async with self._lock:
-            return await self._rounds(None, [])
+            return await self._rounds(None, list(sampled))
 
     async def close(self) -> None:
         await self._place.close()
@@ -152,13 +152,13 @@ def serve(
     answers: Sequence[Sequence[Any]],
     ids: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Run a script in a worker, or list the tables when there is none; errors keep their codes."""
+    """Run a script in a worker; without one, list the tables and sample those in ``messages``."""
     database = session.database
     try:
         if sql is None:
             session.functions.begin(answers)
         results = (
-            session.tables()
+            session.tables(messages)
             if sql is None
             else session.run(
                 sql, [_unpacked(*each) for each in messages], Fetched.packed, answers, ids

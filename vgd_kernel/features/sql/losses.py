@@ -13,11 +13,12 @@ from numbers import Number
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table, quoted
-from vgd_kernel.features.sql.model import Arguments, Database
+from vgd_kernel.features.sql.model import WITH_LOCAL_DATES, Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
 from vgd_kernel.features.tables.stored_times import (
     DATES_AS_TEXT,
+    ISO_TIME,
     LOCAL_DATE,
     has_local_dates,
     time_conflict,
@@ -46,6 +47,7 @@ _REPLACED = (  # a type, the values that it replaces, and how
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers, then to text'
 _AS_TEXT = "sorts numbers, dates and booleans as text. Change its type, or send text"
+_MIXES_FORMATS = 'now mixes them with ISO dates. Match the formats with "dates and text"'
 _MERGES = "turns text such as 3.10 or 24E01 into numbers. Store codes as TEXT"
 _KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
@@ -113,7 +115,11 @@ def losses(
             yield from _time_conflicts(name, columns.get(name, ()), type)
         if TEXT.match(type) and _has_local_dates(columns.get(name, ())):
             yield DATES_AS_TEXT.format(quoted(name))
-        if TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ())):
+        if type.endswith(WITH_LOCAL_DATES) and any(map(_is_iso, columns.get(name, ()))):
+            effect = _MIXES_FORMATS
+        elif (
+            TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ()))
+        ):
             zones = {str(time.tzinfo) for each in columns.values() for time in _zoned(each)}
             effect = _OTHER_ZONE if name in bound or len(zones) > 1 else ""
         elif TEXT.match(type) and adds_zero:
@@ -265,6 +271,10 @@ def _is_typed(cell: Any) -> bool:
 
 def _is_date(cell: Any) -> bool:
     return isinstance(cell.as_py() if hasattr(cell, "as_py") else scalar(cell), date)
+
+
+def _is_iso(cell: Any) -> bool:
+    return ISO_TIME.match(str(cell)) is not None
 
 
 def _is_word(cell: Any) -> bool:

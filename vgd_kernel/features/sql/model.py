@@ -160,6 +160,9 @@ class Result:
     schema: int = 0
 
 
+WITH_LOCAL_DATES = " with dates that are not in ISO format"
+
+
 class Connection(Protocol):
     """An open database. Calls run one at a time off the event loop, and raise `FlowError`."""
 
@@ -170,8 +173,11 @@ class Connection(Protocol):
         recorded already is skipped.
         """
 
-    async def tables(self) -> list[dict[str, Any]]:
-        """Return tables and views: ``name``, and ``columns`` as pairs of name and type."""
+    async def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
+        """Return tables and views: ``name``, and ``columns`` as pairs of name and type.
+
+        In the ``sampled`` tables (lowercase), a text type may end with `WITH_LOCAL_DATES`.
+        """
 
     async def close(self) -> None:
         """Interrupt any running call, and close the database."""

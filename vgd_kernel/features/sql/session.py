@@ -7,7 +7,7 @@ import re
 import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
-from functools import lru_cache
+from functools import lru_cache, partial
 from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
 
@@ -23,9 +23,18 @@ from vgd_kernel.features.sql.incoming import (
     Incoming,
     quoted,
 )
-from vgd_kernel.features.sql.model import BulkError, Database, SqlError, read_only_error, too_slow
+from vgd_kernel.features.sql.losses import TEXT
+from vgd_kernel.features.sql.model import (
+    WITH_LOCAL_DATES,
+    BulkError,
+    Database,
+    SqlError,
+    read_only_error,
+    too_slow,
+)
 from vgd_kernel.features.sql.results import NOTICES, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
+from vgd_kernel.features.tables.stored_times import has_local_dates
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.python.libraries import import_failure
 
@@ -50,6 +59,7 @@ _CREATE_IDS = (
 _ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
 _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
+_SAMPLED_ROWS = 1000
 _RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
 _LATE_RACE = re.compile(r'(type|relation) ".*" already exists')
 """PostgreSQL says this if the other node commits right after the check of IF NOT EXISTS."""
@@ -196,11 +206,29 @@ class Session:
 
         return self._guarded(transact) or []
 
-    def tables(self) -> list[dict[str, Any]]:
+    def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
         tables: dict[str, list[list[str]]] = {}
         for table, *column in self._guarded(self._driver.columns) or ():
             tables.setdefault(table, []).append(column)
+        for name in (name for name in tables if name.lower() in sampled):
+            if texts := [column for column in tables[name] if TEXT.match(column[1])]:
+                with contextlib.suppress(VgdError):  # a user may be allowed only to insert
+                    self._guarded(partial(self._mark_local_dates, name, texts))
         return [{"name": name, "columns": tables[name]} for name in list(tables)[:MAX_TABLES]]
+
+    def _mark_local_dates(self, table: str, columns: list[list[str]]) -> None:
+        quote = partial(quoted, dialect=self.database.dialect)
+        items = ", ".join(f"substr({quote(name)}, 1, 40)" for name, _ in columns)
+        source = ".".join(map(quote, table.split(".")))
+        [query] = self.script(f"SELECT {items} FROM {source} LIMIT {_SAMPLED_ROWS}").statements  # noqa: S608 - quoted
+        try:
+            self._driver.begin(only_reads=True)
+            rows = self._driver.execute(query, (), _SAMPLED_ROWS).rows
+        finally:
+            self._driver.end(commit=False)
+        for at, column in enumerate(columns):
+            cells = rows[at].to_pylist() if hasattr(rows, "schema") else [row[at] for row in rows]
+            column[1] += WITH_LOCAL_DATES * has_local_dates(cells)
 
     def interrupt(self) -> None:
         """Interrupt the running transaction; called from another thread."""

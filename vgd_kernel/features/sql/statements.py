@@ -448,6 +448,12 @@ def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
     return [(unquoted(column), unquoted(key)) for column, key in pairs]
 
 
+def written_tables(sql: str, dialect: str) -> list[str]:
+    """Return the lowercase names after ``INTO`` and ``UPDATE``."""
+    words = _words(sql, dialect)
+    return [unquoted(words[at + 1]) for at, x in enumerate(words[:-1]) if x in ("into", "update")]
+
+
 def inserted_names(
     sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
 ) -> Iterator[tuple[str, str]]:

@@ -743,3 +743,17 @@ def test_times_beside_plain_days_keep_their_separator(way, gap, tmp_path):
     assert not sqlite_warnings(tmp_path / "a.db", way, "TIMESTAMP", cells, 1)
     with closing(sqlite3.connect(tmp_path / "a.db")) as database:
         assert database.execute("SELECT max(v) FROM t").fetchone() == (f"2024-01-02{gap}10:00:00",)
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("engine", ["duckdb", "server"])
+@pytest.mark.parametrize(("old", "count"), [("31.01.2024", 1), ("2024-01-31", 0)])
+def test_iso_text_beside_stored_dates_of_another_format_warns(stack, url, engine, old, count):
+    setup = (
+        f"CREATE TABLE due_{count} (v TEXT, w TEXT); INSERT INTO due_{count} VALUES ('{old}', 'a')"
+    )
+    server = {"credentials": {"url": url}} if engine == "server" else {}
+    desk = Desk(stack, engine=engine, setup=setup, **server)
+    live = desk.start(f"INSERT INTO due_{count} VALUES (:v, :w)")
+    assert "error" not in call(live, payload={"v": "2024-02-01", "w": "2024-02-01"})
+    assert ["mixes them with ISO" in line.text for line in live.logs()] == [True] * count

@@ -18,6 +18,7 @@ from vgd_kernel.features.sql.statements import (
     inserted_names,
     parse_script,
     sorted_names,
+    written_tables,
 )
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
@@ -246,12 +247,21 @@ def _is_frame(value: Any) -> bool:
     return hasattr(value, "itertuples")
 
 
-async def stored_types(connection: Connection) -> dict[str, dict[str, str]]:
+async def stored_types(
+    connection: Connection, sampled: Sequence[str] = ()
+) -> dict[str, dict[str, str]]:
     """Return the column types of all tables, by lowercase names."""
     return {
         each["name"].lower(): {name.lower(): type for name, type in each["columns"]}
-        for each in await connection.tables()
+        for each in await connection.tables(sampled)
     }
+
+
+def sampled_tables(sql: str, database: Database) -> list[str]:
+    """Return the written tables whose date formats must be looked up; SQLite does that itself."""
+    if database.dialect == "sqlite":
+        return []
+    return [database.table.lower()] if database.table else written_tables(sql, database.dialect)
 
 
 def _stored_as_numbers(frame: Any, sql: str, database: Database, tables: Any) -> set[str]:

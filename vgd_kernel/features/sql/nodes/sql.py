@@ -39,7 +39,12 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
-from vgd_kernel.features.sql.nodes._inputs import InputTables, stored_types, typed_payload
+from vgd_kernel.features.sql.nodes._inputs import (
+    InputTables,
+    sampled_tables,
+    stored_types,
+    typed_payload,
+)
 from vgd_kernel.features.sql.results import NOTICES, RETURNED_AS
 from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model import (
@@ -509,7 +514,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             schema = results[-1].schema
             types[""] = {}  # they are read again only after a change
             with contextlib.suppress(VgdError):  # the rows are committed
-                types.update(await stored_types(connection))
+                types.update(await stored_types(connection, sampled_tables(sql, database)))
         warnings = mismatches(compared, sql, database, types)
         if has_stored:
             changes = (text for each in values for text in losses(each, sql, database, types))
