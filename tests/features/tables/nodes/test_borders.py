@@ -3,6 +3,7 @@
 import datetime
 import math
 from decimal import Decimal
+from fractions import Fraction
 from pathlib import Path
 from urllib.parse import unquote
 
@@ -850,3 +851,71 @@ def test_a_map_is_split_into_columns():
     maps = pa.array([[("a", 1)], None, [("b", 2)]], pa.map_(pa.string(), pa.int64()))
     table, _ = outcome(source(m=maps).dates_and_text("m", action="columns"))
     assert table.to_pydict() == {"m.a": [1, None, None], "m.b": [None, None, 2]}
+
+
+ROUNDINGS = {
+    "round({}, 2)": lambda x: Fraction(int(abs(x) * 100 + Fraction(1, 2)), 100 if x > 0 else -100),
+    "round_even({}, 2)": lambda x: round(x, 2),
+    "round_even({}, -1)": lambda x: round(x, -1),
+    "floor({})": math.floor,
+    "ceil({})": math.ceil,
+}
+
+
+@pytest.mark.parametrize("rounding", ROUNDINGS)
+@pytest.mark.parametrize(
+    ("formula", "exact"),
+    [
+        ("p * (1 / 12)", lambda p, n: p / 12),
+        ("p * 7 * (1 - n / 28)", lambda p, n: p * 7 * (28 - n) / 28),
+        ("p - p / (n - 30)", lambda p, n: p - p / (n - 30)),
+        ("p * (1 / (n + 0.5))", lambda p, n: p * 2 / (2 * n + 1)),
+    ],
+)
+def test_decimals_with_a_quotient_are_rounded_exactly(is_streamed, rounding, formula, exact):
+    prices = [Decimal(cents).scaleb(-2) for cents in range(-12_000, 12_000, 6)]
+    counts = [at % 29 for at in range(len(prices))]
+    rows = source(p=[*prices, None], n=[*counts, None])
+    table, log = outcome(rows.add_column("r", rounding.format(formula)))
+    expected = map(ROUNDINGS[rounding], map(exact, map(Fraction, prices), counts))
+    assert table["r"].to_pylist() == [*expected, None]
+    assert "memory" not in log
+
+
+@pytest.mark.parametrize(("other", "warns"), [("€10", True), ("$7", False), ("7", False)])
+def test_converting_several_currencies_to_numbers_warns(is_streamed, other, warns):
+    rules = [{"action": "number", "columns": [name]} for name in "ab"]
+    _, log = outcome(source(a=["$10.50", other, None], b=["1.5"] * 3).clean_table(rules))
+    assert ("several currencies" in log) == warns
+    assert "memory" not in log
+
+
+def test_json_text_is_split_into_columns():
+    table, _ = outcome(source(m=['{"a": 1}', None]).dates_and_text("m", action="columns"))
+    assert table.to_pydict() == {"m.a": [1, None]}
+
+
+def test_a_typed_field_that_no_record_has_keeps_its_type():
+    Path("a.jsonl").write_text('{"n": 1}\n')
+    types = {"n": "decimal(9,2)", "due": "day"}
+    table, log = outcome(Flow().read_table("a.jsonl", types=types))
+    assert table.schema.types == [pa.decimal128(9, 2), pa.date32()]
+    assert 'No record has "due"' in log
+
+
+@pytest.mark.parametrize("rows", [3, 300_000])
+def test_an_empty_last_record_is_treated_like_any_other(rows):
+    data = b"a,b\n" + b"x,1\n" * rows + b",\n\n"
+    assert "Skipped as empty" in read_table(data, Options()).warnings[0]
+    assert len(read_table(data, Options(keeps_types=True)).frame) == rows + 1
+
+
+@pytest.mark.parametrize("condition", ["month = 2", "month in (2, 3)", "month between 2 and 9"])
+def test_a_number_selects_partitions_with_leading_zeros(monkeypatch, condition):
+    monkeypatch.setitem(runtime_services(), Planner, LazyPlanner(TableSettings(table_lazy_rows=1)))
+    rows = pa.table({"n": [1, 2, 10], "month": ["01", "02", "10"]})
+    parquet.write_to_dataset(rows, "lake", ["month"])
+    with next(Path("lake/month=10").iterdir()).open("r+b") as file:
+        file.write(b"PAR1" + bytes(20))
+    table, _ = outcome(Flow().read_table("lake").filter_rows(condition))
+    assert table.to_pydict() == {"n": [2], "month": ["02"]}

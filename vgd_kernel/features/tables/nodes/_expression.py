@@ -16,6 +16,7 @@ import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from decimal import Decimal
+from functools import partial
 from itertools import pairwise
 from typing import Annotated, Any
 
@@ -38,6 +39,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._quotients import ROUNDINGS, rounded_quotient
 from vgd_kernel.features.tables.nodes._table import literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
@@ -99,6 +101,8 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         _warn_of_cut_days(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
+        if value.is_decimal and syntax.value in ROUNDINGS:
+            value = rounded_quotient(scope, syntax, partial(value_of, scope)) or value
     elif _is_operator(syntax, "between", "beyond"):
         value = _range_test(scope, syntax, parts)
     else:
@@ -586,14 +590,17 @@ def _needs_all_digits(scope: Scope, *values: Value) -> bool:
 
 
 def _warn_of_codes(scope: Scope, *values: Value) -> None:
-    frame = scope.table.frame
     for name in (each.column for each in values if each.kind == "text" and each.column):
-        for pattern, example in ((r"0\d", '"007" equals 7'), (r"\d+[eE]\d", '"24E01" equals 240')):
-            if frame is not None and frame[name].astype("string").str.match(pattern).any():
-                scope.table.warn(
-                    f'Column "{name}" is compared as numbers, so {example}. To compare it as '
-                    "text, put the other value in quotes or in text(…)."
-                )
+        cells = f'{scope.table.column(name)}.astype("string")'
+        for pattern, example in (
+            ("^0[0-9]", '"007" equals 7'),
+            ("^[0-9]+[eE][0-9]", '"24E01" equals 240'),
+        ):
+            scope.table.warn_if(
+                f'{cells}.str.contains("{pattern}", na=False)',
+                f'Column "{name}" is compared as numbers, so {example}. To compare it as '
+                "text, put the other value in quotes or in text(…).",
+            )
 
 
 def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:

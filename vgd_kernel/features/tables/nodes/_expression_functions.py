@@ -202,7 +202,7 @@ def _fixed(scope: Scope, role: str, value: Value) -> str:
         minimum = {"digits": -15, "start": 1, "count": 1}[role]
         maximum = 22 if role == "digits" else _MAX_COUNT  # 1e22 is the last exact power of ten
         if type(fixed) is not int or not minimum <= fixed <= maximum:
-            advice = f"Use an integer from {minimum} to {maximum:,}."
+            advice = f"Use an integer from {minimum} to {maximum:,}, the same for all rows."
             raise scope.wrong(f"Invalid {role} argument", advice, value.span)
         return str(fixed)
     if fixed is UNDEFINED or fixed is None:

@@ -154,6 +154,8 @@ class TableStep(Node):
                 is_known = all(frame is not None for frame in frames.values())
                 each.name, each.frame = name, evaluate(code, frames) if is_known else None
                 lines.append(f"{name} = {code}")
+                tables[0].line_conditions.append(dict(table.conditions))
+                table.conditions.clear()
         except _DATA_ERRORS as error:
             raise ExpressionError(
                 f"This step failed on the table ({error}). Check the column types; you can "

@@ -22,6 +22,9 @@ from vgd_kernel.features.tables.preview import FieldError
 if TYPE_CHECKING:
     import pandas as pd
 
+VARIES = ".to_frame().nunique() > 1"
+"""Ends a condition of `Table.warn_if` that holds if a column has different values."""
+
 
 Kind = Literal["number", "text", "date", "duration", "boolean", "other", "unknown"]
 """A column's type; ``unknown`` without the table, or for a column without type or values."""
@@ -48,6 +51,7 @@ class Table:
         warnings: Warnings for the user, one sentence each.
         after_row: Follows the number of a row in messages, to say which table it is in.
         conditions: The warnings of `warn_if`, by the code of their condition.
+        line_conditions: Those that concern the input of each line of a step's code.
     """
 
     name: str
@@ -55,6 +59,7 @@ class Table:
     warnings: list[str] = field(default_factory=list)
     after_row: str = ""
     conditions: dict[str, str] = field(default_factory=dict)
+    line_conditions: list[dict[str, str]] = field(default_factory=list)
 
     def __str__(self) -> str:
         return self.name

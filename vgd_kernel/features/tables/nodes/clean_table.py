@@ -27,7 +27,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import call
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
+from vgd_kernel.features.tables.nodes._table import VARIES, Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
@@ -205,6 +205,7 @@ class Cleaning(Item):
             return numbers(table, name, field)
         code = f"number_text({texts(table, name)}, {literal(self.decimal)})"
         warn_of_rounding(table, code, name)
+        _warn_of_units(table, name)
         advice = "Choose the number format, or choose another column."
         return converted(table, name, f"parse_numbers({code})", "number", advice, field)
 
@@ -282,6 +283,14 @@ class CleanTable(TableStep):
 
 def _columns(table: Table) -> list[str]:
     return [] if table.frame is None else list(table.frame.columns)
+
+
+def _warn_of_units(table: Table, name: str) -> None:
+    table.warn_if(
+        f"number_units({texts(table, name)}){VARIES}",
+        f'Column "{name}" has several currencies or units, which its numbers no longer tell '
+        'apart. Extract them first with "dates and text".',
+    )
 
 
 def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:

@@ -271,7 +271,9 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
             return None
         pairs = zip(empty, texts, strict=True)
         records = [number for number, text in pairs if text.strip(b'"\r\n') or not names[1:]]
-        warn_of_empty_rows([n for n in records if n < cells.rows[-1]], options, reading)
+        warn_of_empty_rows(
+            [n for n in records if names[1:] or n < cells.rows[-1]], options, reading
+        )
     return cells
 
 

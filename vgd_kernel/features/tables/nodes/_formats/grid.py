@@ -49,7 +49,7 @@ def cells_of(
     lines = lines or range(1, len(rows) + 1)
     by_line = dict(zip(lines, rows, strict=True))
     numbers, data, long, short, excess = [], [], [], [], []
-    empty = [lines[number - 1] for number in _empty_records(rows[:end], header)]
+    empty = [lines[number - 1] for number in _empty_records(rows[:end], header, options)]
     if records := set(empty if options.keeps_types else ()):
         reading.irregularity = "it has empty rows"
     else:
@@ -116,9 +116,11 @@ def cells_of(
     return Cells(columns, numbers, total=(lines[end], rows[end]) if is_in_doubt else None)
 
 
-def _empty_records(rows: Sequence[Row], header: Header) -> list[int]:
+def _empty_records(rows: Sequence[Row], header: Header, options: Options) -> list[int]:
     """Return the numbers of the empty rows that may be data, unlike blank lines and margins."""
-    last = next((at for at in reversed(range(len(rows))) if filled(rows[at])), 0)
+    last = len(rows)
+    while last and not (filled(rows[last - 1]) or (options.format == "csv" and rows[last - 1][1:])):
+        last -= 1
     return [
         number
         for number, row in enumerate(rows[header.end : last], header.end + 1)

@@ -393,6 +393,8 @@ def find_footer(
                 break
             footer.insert(0, (row, verdict))
         end -= 1
+    if options.format == "csv" and not footer:  # a row of separators may be a record
+        end = max((at + 1 for at in range(end, len(last)) if last[at][1:]), default=end)
     reading.guesses["footerRows"] = str(len(footer))
     if certain := [row for row, each in footer if each == "note"]:
         reading.notes.append(f"Skipped below the table: {rows_summary(certain)}.")

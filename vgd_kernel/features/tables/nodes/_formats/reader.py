@@ -9,6 +9,7 @@ import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from difflib import get_close_matches
 from pathlib import Path
 from typing import Any
 
@@ -333,6 +334,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
         note_zone(combined.frame, getattr(dtype, "tz", None), is_guessed=True)
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}
+    absent = _add_absent_fields(combined, options)
     for at, name in enumerate(options.types):
         if name not in combined.frame.columns and names:
             raise no_column(name, combined.frame.columns, field=f"types.{at}.column")
@@ -341,7 +343,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.notes += _untyped_columns(combined, names, options)
     combined.warnings = _by_file([(source.label, part.warnings) for source, part in parts])
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
-    combined.warnings += _mixed_notations(parts)
+    combined.warnings += [*_mixed_notations(parts), *absent]
     combined.warnings += [
         f"Column {quoted(key)} of {file} differs from its partition's name, and the file's values "
         "were kept. To get both, rename the column or the folders."
@@ -362,6 +364,21 @@ def joined(parts: list[Part], options: Options) -> Reading:
         if remarks[_MAX_REMARKS + 1 :]:
             remarks[_MAX_REMARKS:] = [f"And {len(remarks) - _MAX_REMARKS:,} more."]
     return combined
+
+
+def _add_absent_fields(reading: Reading, options: Options) -> list[str]:
+    """Add the typed fields that no JSON record has, unless they look mistyped; return warnings."""
+    frame = reading.frame
+    if reading.guesses.get("format") not in ("json", "jsonl") or options.is_strict or frame.empty:
+        return []
+    untyped = [_folded(name) for name in frame.columns if name not in options.types]
+    absent = [name for name in options.types if name not in frame.columns]
+    absent = [name for name in absent if not get_close_matches(_folded(name), untyped, cutoff=0.8)]
+    for name in absent:
+        frame[name] = None
+        reading.irregularity = "no record has a field whose type is set"
+    convert_columns(frame, absent, options, Reading())
+    return [f"No record has {quoted(name)}, so it is empty." for name in absent]
 
 
 def _type_drift(name: str, columns: list[pd.Series[Any]]) -> list[str]:

@@ -287,6 +287,27 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False, mode: s
     return pd.Series(result, index=values.index, dtype="float64" if is_short else values.dtype)
 
 
+def round_quotient(left: Any, right: Any, digits: int, mode: str) -> Any:
+    """Divide two columns, and round the exact quotients in a mode of Python's decimals."""
+    right = padded_decimals(right) if right.dtype in ("float64", "Float64") else right
+    if digits >= 0 and common_digits(left, right):
+        scale = max(decimal_digits(left)[1] - digits, decimal_digits(right)[1])
+        (a, a_size), (b, b_size) = unscaled(left, scale + digits), unscaled(right, scale)
+        is_empty = left.isna().to_numpy() | right.isna().to_numpy()
+        b[is_empty] = 1
+        if max(a_size, b_size) < 2**62 and b.all():
+            floor, rest = np.divmod(a * np.sign(b), abs(b))
+            breaks_tie = floor % 2 if mode == "HALF_EVEN" else floor >= 0
+            step = {"FLOOR": 0, "CEILING": rest > 0}.get(mode, 2 * rest + breaks_tie > abs(b))
+            return from_unscaled(floor + step, (38, digits), is_empty, left.index)
+    pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
+    with decimal.localcontext(decimal.Context(100, f"ROUND_{mode}", traps=[])):
+        unit = decimal.Decimal(1).scaleb(-digits)
+        cells = [None if a is None or b is None else a / b for a, b in pairs]
+        cells = [x.quantize(unit) if x is not None and x.is_finite() else x for x in cells]
+    return as_decimals(decimal_objects(pd.Series(cells, left.index, object)), (38, max(digits, 0)))
+
+
 def round_down(values: Any) -> Any:
     """Return the floor; before version 2.1, NumPy turns integers into floats."""
     if values.dtype.kind == "O":
@@ -333,6 +354,7 @@ __all__ = (
     "repeat_decimal",
     "round_decimal",
     "round_down",
+    "round_quotient",
     "round_up",
     "to_decimal",
 )

@@ -58,6 +58,12 @@ def number_text(texts: Any, decimal: str) -> Any:
     return bare.mask(texts.str.contains("%", na=False), bare + "e-2")
 
 
+def number_units(texts: Any) -> Any:
+    """Return the currency or percent sign of each number that has one."""
+    units = texts.astype("string").str.replace(rf"[-+−–()\d.,{GROUPING}]", "", regex=True)
+    return units.where(units.str.fullmatch(f"(?:{UNIT})", na=False))
+
+
 def plain_numbers(values: Any) -> Any:
     """Rewrite 1.234,50 €, (5.00) or 5% as plain numbers, by the column's decimal separator."""
     if values.dtype.kind not in "OU":
@@ -143,6 +149,7 @@ __all__ = (
     "iso_dates",
     "matching_share",
     "number_text",
+    "number_units",
     "numbers_beside_words",
     "plain_numbers",
 )

@@ -9,6 +9,7 @@ import datetime
 import json
 import math
 import uuid
+from contextlib import suppress
 from decimal import Decimal
 from typing import Any
 
@@ -157,6 +158,9 @@ def split_fields(table: Any, name: str, prefix: str) -> Any:
         cells = table[name].to_numpy(object, na_value=None)
         if table[name].dtype.name.startswith("map"):
             cells = [dict(pairs or ()) for pairs in pa.array(table[name]).to_pylist()]
+        elif is_strings(table[name]):
+            with suppress(ValueError):
+                cells = [json.loads(cell or "null") for cell in cells]
         if not all(cell is None or isinstance(cell, dict) for cell in cells):
             raise ValueError(f'column "{name}" has other values than objects')
         keys = dict.fromkeys(key for cell in cells for key in cell or ())

@@ -13,7 +13,8 @@ import re
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from itertools import permutations
+from typing import Any, TypeGuard
 
 import numpy as np
 import pandas as pd
@@ -48,6 +49,7 @@ from vgd_kernel.model.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
+_EXACT_WITH_FLOATS = ("padded_decimals(", "round_quotient(")
 _NEEDS_ALL = "It uses a conversion or function that depends on all values of a column."
 
 
@@ -128,6 +130,17 @@ class Translator:
                 ast.Name("compare_exactly"), [left, ast.Constant(str(symbol)), right]
             ) if _are_comparable(self.value(left), self.value(right)):
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
+            case ast.Call(
+                ast.Name("compare_exactly"), [left, ast.Constant(str(symbol)), right]
+            ) if any(
+                _is_numeral(a) and self.value(b).dtype.kind == "i"
+                for a, b in permutations((left, right))
+            ):
+                sides = self._integers(left), self._integers(right)
+                return compare(operator_of(symbol), *sides, value)
+            case ast.Call(ast.Name("is_among"), [column, numbers]) if _is_numeral(column):
+                listed = [int(x) for x in self.value(numbers) if abs(x) < LARGEST and x == int(x)]
+                return Term(value, self._integers(column).raw.is_in(listed), null_is_false=True)
             case ast.Call(ast.Name("repeat_decimal"), [content, *_]):
                 return self._repeated(self.term(content), value)
             case ast.Call(ast.Name("decimal_extreme"), [ast.Constant(str(name)), *items]) if (
@@ -192,6 +205,18 @@ class Translator:
             case ast.Call(ast.Attribute(claim, "fillna"), [ast.Constant(False)]):
                 return Term(value, self.term(claim).raw, null_is_false=True)
         return self._method(node, value)
+
+    def _integers(self, column: ast.expr) -> Term:
+        """Parse text that has only digits, such as the partition key in ``month=02``."""
+        match column:
+            case ast.Call(ast.Attribute(ast.Name("pd"), "Series"), [ast.Constant(number)]):
+                return Term(number)  # `_series` would read another column
+        if not _is_numeral(column):
+            return self.term(column)
+        texts = self.term(column.args[0]).raw
+        is_other = ~texts.str.contains("^[0-9]{1,15}$")
+        self.checks.append(refuse_if(is_other.sum(), "It compares text with a number."))
+        return Term(pd.Series(1, self._probe.index, "Int64"), texts.cast(pl.Int64, strict=False))
 
     def _parsed(self, code: str, texts: Term, value: Any) -> Term:
         """Parse text as floats or dates; pandas reports bad cells, and finds other dtypes."""
@@ -352,7 +377,7 @@ class Translator:
         if isinstance(kind, pl.Decimal) and kind.scale > 36:
             raise NotLowered("Its decimals may have over 38 digits.")
         has_floats = any(x.dtype.kind == "f" and x.value.nunique() > 1 for x in operands.values())
-        if kind.is_decimal() and has_floats and not code.startswith("padded_decimals("):
+        if kind.is_decimal() and has_floats and not code.startswith(_EXACT_WITH_FLOATS):
             raise NotLowered(
                 "It mixes decimals with a column of floats. Put round(…) around the calculation, "
                 "or number(…) around the decimals."
@@ -404,6 +429,10 @@ def _are_comparable(*columns: Any) -> bool:
     if any(each.dtype in ("float64", "Float64") for each in columns):
         return any(each and each[0] <= 15 for each in digits)
     return all(digits) and any(map(is_arrow_decimal, columns))
+
+
+def _is_numeral(node: ast.expr) -> TypeGuard[ast.Call]:
+    return isinstance(node, ast.Call) and ast.unparse(node.func) == "plain_numbers"
 
 
 def _uses_table(node: ast.expr) -> bool:

@@ -19,6 +19,7 @@ from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.check_table import Check, CheckTable
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan.lowering.dtypes import make_probe
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered, Retype
@@ -94,9 +95,20 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
     elif isinstance(step, DatesAndTexts) and step.action in ("read", "part", "period"):
         has_format = step.action == "read" and step.order == "format"
         names, text = [step.column], _MOMENT.strftime(step.format if has_format else "%Y-%m-%d")
+    elif isinstance(step, FilterRows):
+        names, text = _compared_as_numbers(step, probe), "1"
     texts = (name for name in names if name in probe and is_strings(probe[name]))
     changed = {name: probe[name].where(probe[name].isna(), text) for name in texts}
     return probe.assign(**changed) if changed else probe
+
+
+def _compared_as_numbers(step: FilterRows, probe: pd.DataFrame) -> list[str]:
+    table = Table(TABLE, probe.head(0))
+    try:
+        code = "".join(step.write(table))
+    except ExpressionError:
+        return []
+    return [name for name in probe.columns if f"(plain_numbers({table.column(name)})," in code]
 
 
 def _for_probes(step: TableStep) -> TableStep:

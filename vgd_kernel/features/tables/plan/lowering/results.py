@@ -11,6 +11,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._step import TableStep
+from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.plan.lowering.dtypes import make_probe, to_pandas
 from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
     in_group_order,
@@ -92,6 +93,7 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
     counts = [(part, check) for part, check in checks if check.is_of_emptiness]
     covered = {each for part, _ in counts for each in _prerequisites(part)}
     postponed = [(part, check) for part, check in counts if part in covered]
+    run_pass([(part, check) for part, check in checks if _hinders_skipping(part)])
     *early, last = _passes(query, [each for each in checks if each not in postponed])
     for stage in [*early, last] if _has_large_output(query) else early:
         run_pass(stage)
@@ -102,6 +104,12 @@ def execute(query: Query, view: Transform, run: Run) -> tuple[pl.DataFrame, Verd
             filled = _prerequisites(part)
             findings |= {each: findings[check] for own, each in postponed if own in filled}
     return result, _replay_on_probes(query, findings)
+
+
+def _hinders_skipping(part: Query) -> bool:
+    """Return whether checks precede a source's filter; in their pass, it skips no files."""
+    steps = [each.step for each in part.walk() if each.step]
+    return bool(steps) and all(isinstance(step, FilterRows) for step in steps)
 
 
 def _has_large_output(query: Query) -> bool:

@@ -11,7 +11,7 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep
-from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes._table import VARIES, Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import BECAME_FLOATS, LOST_DECIMALS, CleanTable
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, make_probe
@@ -42,15 +42,15 @@ def lower_code(step: TableStep, source: Query) -> Query:
     lines = code_of(step, reference := Table(TABLE, probe))
     if any(".assign(" in line for line in lines):
         query = _finding_gaps(step, source, "".join(lines))
-    if isinstance(step, CleanTable) and reference.conditions and lines[1:]:
-        raise NotLowered("A warning depends on the rows that an earlier rule gives.")
-    for condition, warning in reference.conditions.items():
-        query = _warning_if(condition, warning, query, probe)
     for at, line in enumerate(lines):
         if at:
             result = evaluate(lines[at - 1], {TABLE: probe})
             probe = parsable(step, make_probe(result, result.columns, origins=[probe]))
+        for condition, warning in reference.line_conditions[at].items():
+            query = _warning_if(condition, warning, query, probe)
         query = translate(line, query, probe)
+    if reference.conditions:
+        raise NotLowered("A warning depends on the rows of its result.")
     try:  # those that any rows give
         warnings = step.apply(source.sample.head(0))[1] if reference.warnings else []
     except FieldError:
@@ -66,8 +66,15 @@ def lower_code(step: TableStep, source: Query) -> Query:
 def _warning_if(condition: str, warning: str, source: Query, probe: pd.DataFrame) -> Query:
     """Return a query that passes a table through, and checks `Table.warn_if` on it."""
     translator = Translator(probe)
-    count = translator.parse(condition).exact.sum()
-    check = Check(lambda _, table: table.select(n=count), lambda x: [warning][: x.counts["n"]])
+    values = translator.parse(condition.removesuffix(VARIES)).exact
+    if condition.endswith(VARIES):
+        check = Check(
+            lambda _, table: table.select(n=values).drop_nulls().unique(),
+            lambda x: [warning] * (x.rows["n"].n_unique() > 1),
+        )
+    else:
+        count = values.sum()
+        check = Check(lambda _, table: table.select(n=count), lambda x: [warning][: x.counts["n"]])
     translator.checks.append(check)
     return translator.query(lambda table: table, source)
 
