@@ -75,6 +75,11 @@ def test_a_sandboxed_deployment_has_warnings_of_its_own():
     assert not sandbox_warnings(FlowDocument([FUNCTION | {"func": "return msg"}]), installed())
 
 
+def test_a_sandbox_names_the_types_that_other_functions_do_not_get():
+    document = FlowDocument([FUNCTION | {"func": "flow.set('m', new Map())", "wires": [[]]}])
+    assert "as plain objects" in str(sandbox_warnings(document, installed())[-1])
+
+
 def test_check_names_what_differs_only_in_a_deployment(tmp_path, capsys):
     entries = [
         {"id": "go", "type": "inject", "wires": [["f"]]},
@@ -92,7 +97,7 @@ async def test_without_nodejs_the_function_runs_with_a_warning(make_palette):
     async with make_palette(node="no-such-node").run([FUNCTION]) as flow:
         (warning,) = [each for each in flow.run.problems if each.code == "engine"]
         assert (warning.severity, warning.node) == ("warning", "f")
-        assert "lacks msg, node and env" in warning.finding
+        assert "lacks msg and env" in warning.finding
         assert "vgd palette runtime" in warning.finding
         assert flow.log == [warning.finding]
 
@@ -344,7 +349,7 @@ async def test_sqlite_advises_a_state_file_only_for_links_that_it_restores(make_
 async def test_the_python_engine_names_the_keys_that_may_lose_links(make_palette, tmp_path):
     palette, persister = make_palette(node="no-such-node"), FilePersister(tmp_path / "state")
     async with palette.run([FUNCTION | {"func": LINKS}], persister=persister) as flow:
-        assert "only the data of these keys: a, b, c, d" in "".join(flow.log)
+        assert "at most the data of these keys: a, b, c, d" in "".join(flow.log)
 
 
 @pytest.mark.asyncio

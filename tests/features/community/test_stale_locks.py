@@ -467,3 +467,17 @@ async def test_restored_copies_are_named_on_a_tab_without_functions(make_palette
             flow.run.send("store", {"payload": {}})
             await flow.until(lambda: flow.messages)
         assert sum("are now copies" in line for line in flow.log) == count
+
+
+@pytest.mark.parametrize(
+    ("start", "is_kept"),
+    [
+        (f"if (flow.get('k')) {{ close(); {FREE} }}", True),
+        (f"const was = flow.get('k'); {FREE} if (was === true) close()", True),
+        (f"if (flow.get('k') === undefined) {FREE}", False),
+        (f"if (!flow.get('k')) {FREE}", False),
+    ],
+)
+def test_on_start_sees_a_flag_from_which_it_recovers(start, is_kept):
+    values, _ = restore({"k": True}, {"func": TAKE + TIMER, "initialize": start})
+    assert values == ({"k": True} if is_kept else {})

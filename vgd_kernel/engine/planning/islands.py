@@ -49,6 +49,7 @@ _KEEPS_MESSAGE = re.compile(
     r"(?:\.set\([^,]+,|\.push\(|\.unshift\(|[^=!]=)\s*msg\s*[,;)\n]"
     r"|set(?:Timeout|Interval)\([^;]*\bmsg\b|set(?:Timeout|Interval)\([^{;]*\{[^}]*\bmsg\b"
 )
+_CREATES_INSTANCE = re.compile(r"new (?!(?:Array|Date|Error|Object|Promise)\b)[A-Z]")
 _USES_BUFFER = re.compile(r"\bBuffer\.(?:alloc|concat|from)|\.write(?:U?Int|Big|Float|Double)")
 _RETURNS_MESSAGE = re.compile(r"\breturn[\s\[]*(?:\w+,\s*)*msg\b")
 _SENDS_SEVERAL = re.compile(r"\bsend\b|\breturn\b(?!\s*(?:[{};]|(?:msg|null)\s*(?:[;}]|$)))", re.M)
@@ -169,6 +170,8 @@ def choose_engines(
         is_function = plan.nodes[id].builtin_type == "function"
         if id not in islands.hosted and (obstacle or is_function):
             text = f"{'The code' if is_function else 'It'} {cause}. Unlike in Node-RED, {effect}"
+            if guarantees.is_confined and _CREATES_INSTANCE.search(str(plan.nodes[id].entry)):
+                text += ". Other functions get its Maps, Sets and other instances as plain objects"
             warnings.append(_warning(plan.nodes[id], text, advice))
     sharing = sharing_nodes(entries, inexact) - islands.hosted
     others = [

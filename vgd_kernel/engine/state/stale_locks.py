@@ -436,12 +436,26 @@ class _Flow:
         place = lock.take.place
         if place in self._resumed or self._initializes_a_total(lock.take):
             return False
+        if any(_recovers_from(code, lock) for code in self._starts.values()):
+            return False
         return not any(
             write.place == place
             and not (write.after or write.value.step < 0 or write in takes)
             and (write.value.constant is COMPUTED or lock.is_taken(write.value.constant))
             for write in self.writes
         )
+
+
+def _recovers_from(start: ContextWrites, lock: Lock) -> bool:
+    """Return whether On Start looks for a taken lock and frees it, as after closing a valve."""
+    compared, written = (
+        [w.value.constant for w in writes if w.place == lock.take.place and not w.after]
+        for writes in (start.comparisons, start.writes)
+    )
+    is_tested = lock.take.place in start.flags or any(map(lock.is_taken, compared))
+    return (
+        is_tested and bool(written) and not any(x is COMPUTED or lock.is_taken(x) for x in written)
+    )
 
 
 def _tests(wait: Wait | Write) -> set[Place]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from vgd_kernel.model.catalog.community import NodeRedRuntime
+from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.settings import Settings
 
 
@@ -19,7 +20,10 @@ def _obstacle(settings: Settings) -> str:
         return "Node-RED's runtime is not used while code_files or code_network is off."
     if installation(settings).is_ready():
         return ""
-    return (
-        "To run it in Node-RED's runtime, run `vgd palette runtime`. That needs Node.js 22.9 or "
-        'later, such as from pip install "visualgriddev[nodejs]".'
-    )
+    advice = "To run it in Node-RED's runtime, run `vgd palette runtime`."
+    try:
+        installation(settings).nodejs()
+    except PlatformError:
+        extra = 'pip install "visualgriddev[nodejs]"'
+        return f"{advice} That needs Node.js 22.9 or later, such as from {extra}."
+    return advice

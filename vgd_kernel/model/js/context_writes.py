@@ -123,6 +123,7 @@ class ContextWrites:
         reads: The values that it reads before it waits.
         defaults: The values that it uses for missing ones, as in ``get('a') || {on: false}``.
         comparisons: The values that it compares with context values.
+        flags: The context values that are the whole condition of an ``if``.
         setups: The context values that decide whether it sets a global variable or a prototype.
         passed: The values that it puts into other objects, such as a message.
         assigned: The names of the properties that it resets in other objects, except ``msg``.
@@ -139,6 +140,7 @@ class ContextWrites:
         self.reads: set[Place] = set()
         self.defaults: list[Write] = []
         self.comparisons: list[Write] = []
+        self.flags: set[Place] = set()
         self.setups: set[Place] = set()
         self.passed: set[Place] = set()
         self.assigned: set[str] = set()
@@ -206,6 +208,7 @@ class ContextWrites:
         match tree:
             case {"type": "IfStatement", "consequent": first, "alternate": second}:
                 test = self._visit(tree["test"])
+                self.flags.add(test.place)
                 self._branch(test, first)
                 self._branch(test, second)
                 if _exits(first) or _exits(second):

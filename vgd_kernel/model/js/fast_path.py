@@ -100,7 +100,7 @@ _INHERITED = re.compile(
 """A path that may read one of them, or a tag in a section of a template."""
 
 _EMULATED = "it runs in an emulation, where that may give another result"
-_NO_SANDBOX = "that object lacks msg, node and env, and getters become constants in messages"
+_NO_SANDBOX = "that object lacks msg and env, and getters become constants in messages"
 _CODES = ("func", "initialize", "finalize")
 _PLAIN = frozenset({"array", "copy", "object", MESSAGE, PART})
 _TYPED = frozenset({"Array", "Buffer", "Date", "match"})
@@ -409,7 +409,7 @@ def restart_losses(entry: Entry, *, is_emulated: bool = False) -> Iterator[tuple
     handles = re.findall(r"""(\w+)['"`],\s*setTimeout""", source)
     names = sorted(set(_USES_KEY.findall(source)).difference(handles))
     if names and is_emulated:
-        text = f"A restart restores only the data of these keys: {', '.join(names)}"
+        text = f"A restart restores at most the data of these keys: {', '.join(names)}"
         yield text, "Set links between them, and properties of dates or buffers, in On Start."
 
 

@@ -89,7 +89,7 @@ def _tokens(source: str) -> Iterator[str]:
     while (match := _TOKEN.match(source, at)) and (word := match[1]):
         at = match.end()
         if word[0].isdigit() and word[-1] == "n":
-            raise UnprovenError(word, "the BigInt `{}`")
+            raise UnprovenError(word, "`{}`" if "." in word else "the BigInt `{}`")
         is_operand = last in ("return", "case") or not re.search(r"""[\w$)\]}'"`]|\+\+|--""", last)
         if word[0] == "/" and is_operand and (literal := _REGEXP.match(source, match.start(1))):
             word, at = "/regexp/", literal.end()

@@ -77,7 +77,7 @@ def _install_runtime(arguments: argparse.Namespace) -> int:
     print(
         json.dumps({"folder": folder})
         if arguments.json
-        else f"The runtime is installed in {folder}"
+        else f"The runtime is installed in {folder}\nRestart or redeploy running flows to use it."
     )
     return 0
 
