@@ -919,3 +919,32 @@ def test_a_number_selects_partitions_with_leading_zeros(monkeypatch, condition):
         file.write(b"PAR1" + bytes(20))
     table, _ = outcome(Flow().read_table("lake").filter_rows(condition))
     assert table.to_pydict() == {"n": [2], "month": ["02"]}
+
+
+@pytest.mark.parametrize(
+    ("formula", "texts"),
+    [
+        ("round(" * 8 + "f" + " * 2, 2)" * 8, ["85.76", "128.0"]),
+        ("round(p * f, 2)", ["39.98", "5.00"]),
+        ("round(p * (b - a) / 365, 2)", ["119.94", "0.0"]),
+        ("p * f > 6", ["True", "False"]),
+        ("p * (1 - n * 0.05)", ["47.9760", "10.0000"]),
+        ("p - round(p / 1.19, 2)", ["19.15", "1.60"]),
+        ("if(n = 0, 0, round(p * (1 / n), 2))", ["10.00", "0.00"]),
+    ],
+)
+def test_formulas_with_floats_and_decimals_are_streamed(is_streamed, formula, texts):
+    days = [datetime.date(2023, 1, 1), datetime.date(2024, 1, 1)]
+    prices = [Decimal("119.94"), Decimal("10.00")]
+    rows = source(p=prices, f=[1 / 3, 0.5], n=[12, 0], a=days, b=days[1:] * 2)
+    table, log = outcome(rows.add_column("r", formula))
+    assert (list(map(str, table["r"].to_pylist())), log) == (texts, "")
+
+
+@pytest.mark.parametrize(("year", "warns"), [(24, False), (39, True), (72, True)])
+def test_a_guessed_century_is_reported(is_streamed, year, warns):
+    reading = read_table(f"d,n\n25/03/{year},1\n14/07/85,2\n".encode(), Options())
+    assert "two-digit" in "".join(reading.warnings if warns else reading.notes)
+    rows = source(d=[f"25/03/{year}"])
+    _, log = outcome(rows.dates_and_text("d", action="read", order="format", format="%d/%m/%y"))
+    assert ("two-digit" in log) == warns

@@ -33,6 +33,12 @@ _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+
 INTEGER_TEXT = "[1-9][0-9]*"
 LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
+TWO_DIGIT_YEARS = (
+    "Column {} was read as dates with two-digit years, from 1969 to 2068. For other years, save "
+    "the file with four digits."
+)
+DOUBTFUL_YEARS = (*range(1969, 1980), *range(2030, 2069))
+"""With two digits, these may as well be due dates a century later, or births a century earlier."""
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
@@ -338,8 +344,9 @@ def dates(table: Table, name: str, field: str) -> str:
     if (dtype := table.frame[name].dtype).kind == "M":
         if (arrow := getattr(dtype, "pyarrow_dtype", None)) is None:
             return code
-        zone = getattr(arrow, "tz", None)  # Arrow's dates have no periods, and equal no text
-        unit = f"us, {zone}" if zone else "us" if hasattr(arrow, "tz") else "s"
+        if not hasattr(arrow, "tz"):  # Arrow's dates have no periods, and equal no text
+            return f"as_timestamps({code})"
+        unit = f"us, {arrow.tz}" if arrow.tz else "us"
         return f"{code}.astype({literal(f'datetime64[{unit}]')})"
     advice = 'Choose another column, or parse this one as dates with "dates and text".'
     if kind in ("number", "boolean", "duration", "other"):

@@ -91,7 +91,7 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         return scope.column(syntax.value, syntax.span)
     if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
         return value_of(scope, opposite)
-    parts = [value_of(scope, part) for part in syntax.parts]
+    parts = _operands(scope, syntax)
     for at, part in enumerate(syntax.parts if _is_operator(syntax, "and", "or", "not") else ()):
         if part.form == "call" and part.value == "previous":
             parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
@@ -111,6 +111,18 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
+
+
+def _operands(scope: Scope, syntax: Syntax) -> list[Value]:
+    """Compile the parts of an expression; the branches of an ``if`` get to know its condition."""
+    if (syntax.form, syntax.value, len(syntax.parts)) != ("call", "if", 3):
+        return [value_of(scope, part) for part in syntax.parts]
+    parts = [value_of(scope, syntax.parts[0])]
+    for sign, branch in zip(("", "~"), syntax.parts[1:], strict=True):
+        scope.conditions.append(sign + condition(scope, parts[0]).within())
+        parts.append(value_of(scope, branch))
+        scope.conditions.pop()
+    return parts
 
 
 def _warn_of_quoted_names(scope: Scope, constants: Sequence[Syntax]) -> None:
@@ -269,7 +281,10 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
         return Value(code, "number", is_decimal=True)
     if sign in ("//", "%") and (exact := unsigned_division(scope, left, sign, right)):
         return exact
-    return _calculate(scope, sign, operand(scope, left), operand(scope, right), span)
+    left, right = operand(scope, left), operand(scope, right)
+    result = _calculate(scope, sign, left, right, span)
+    scope.note_decimal_math(result, left, sign, right)
+    return result
 
 
 def condition(scope: Scope, value: Value) -> Value:

@@ -22,6 +22,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._quotients import ROUNDINGS
 from vgd_kernel.features.tables.nodes._table import Kind, literal
 from vgd_kernel.features.tables.preview import Term
 from vgd_kernel.model import UNDEFINED
@@ -169,6 +170,8 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     if name in ("mean", "median", "std") and _lacks_values(scope, codes[0], 1 + (name == "std")):
         return Value(f'column_summary({codes[0]}, "{name}")', kind)
     code = template.format(*codes, table=scope.table)
+    if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
+        scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
 
 

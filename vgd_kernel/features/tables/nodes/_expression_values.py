@@ -21,6 +21,9 @@ from vgd_kernel.model import UNDEFINED
 
 _CLOCK_TIME = r"([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d{1,6})?)?"
 _DECIMAL_MATH = 'decimal_math({}, "{}", {})'
+_SHORT_CODE = 1000
+"""A longer chain of `decimal_math` calls might be nested too deeply for Python."""
+
 _NOUNS: dict[Kind, str] = {
     "number": "a number", "text": "text", "date": "a date", "boolean": "true or false",
     "other": "a value of another type", "unknown": "an empty value", "duration": "a duration",
@@ -121,6 +124,7 @@ class Scope:
         may_be_na: Something in the expression has one of pandas' types with ``pd.NA``, whose
             comparisons are missing too, not false.
         may_gain_na: Something gets such a type when the data has an empty cell.
+        conditions: The code of those under which the current part is chosen by ``if``.
     """
 
     def __init__(self, table: Table, field: str) -> None:
@@ -128,6 +132,7 @@ class Scope:
         self.field = field
         self.may_be_na = self.may_gain_na = False
         self._decimal_forms: dict[str, Callable[[], Value]] = {}
+        self.conditions: list[str] = []
         self._operands: dict[str, tuple[str, str, str]] = {}
 
     def wrong(self, problem: str, advice: str, span: Span | None) -> FieldError:
@@ -257,6 +262,24 @@ class Scope:
                 ]
             )
 
+    def note_decimal_math(self, result: Value, left: Value, sign: str, right: Value) -> None:
+        """Likewise for arithmetic on integers and typed-out fractions, such as ``1 - n * 0.05``."""
+
+        def is_exact(value: Value) -> bool:
+            if isinstance(value.constant, float):
+                return round(value.constant, 8) == value.constant
+            return bool(value.is_whole) or value.code in self._decimal_forms
+
+        is_floats = not (result.is_whole or result.is_single) and len(result.code) < _SHORT_CODE
+        if is_floats and sign in ("+", "-", "*") and is_exact(left) and is_exact(right):
+            self._decimal_forms[result.code] = lambda: self.decimal_math(left, sign, right)
+
+    def note_rounding(self, code: str, places: int) -> None:
+        """Likewise for floats that have been rounded to some places."""
+        rounded = f"round_decimal(as_decimals(padded_decimals({code})), {places})"
+        exact = Value(f"as_decimals({rounded}, (38, {places}))", "number", is_decimal=True)
+        self._decimal_forms[code] = lambda: exact
+
     def decimals(self, value: Value) -> str:
         """Like `exact`, for a value that is combined with decimals."""
         if value.code in self._decimal_forms:
@@ -356,7 +379,9 @@ class Scope:
             _columns.warn_of_rounding(self.table, self.series(value).code)
             return Value(f"parse_numbers({self.series(value).code})", kind, span=value.span)
         if value.is_decimal and kind == "number":
-            return Value(f"decimal_floats({self.decimals(value)})", kind, span=value.span)
+            return Value(
+                f"decimal_floats({self.padded(self.decimals(value))})", kind, span=value.span
+            )
         if value.condition and kind == "boolean":
             return Value(value.condition, kind, span=value.span)
         if value.has_gaps and kind != "text":

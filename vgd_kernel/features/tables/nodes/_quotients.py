@@ -39,7 +39,8 @@ def rounded_quotient(
         return None
     sides = ", ".join(scope.padded(scope.decimals(side)) for side in fraction(number))
     places = value_of(digits[0]).constant if digits else 0
-    code = f'round_quotient({sides}, {places}, "{ROUNDINGS[call.value]}")'
+    is_used = " & ".join(scope.conditions) or "True"
+    code = f'round_quotient({sides}, {places}, "{ROUNDINGS[call.value]}", {is_used})'
     return Value(code, "number", is_decimal=True)
 
 

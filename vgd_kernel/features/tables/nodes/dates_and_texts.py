@@ -11,6 +11,8 @@ from zoneinfo import ZoneInfo
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
+    DOUBTFUL_YEARS,
+    TWO_DIGIT_YEARS,
     has_lists,
     parsed_dates,
     texts,
@@ -345,6 +347,9 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
         if order != "format":
             source = f"expect_format({source}, {literal(format)}, {_unread(table, source, format)})"
         code = f"parse_times({source}, {literal(format)})"
+        if "%y" in format:
+            warning = TWO_DIGIT_YEARS.format(f'"{name}"')
+            table.warn_if(f"{code}.dt.year.isin({list(DOUBTFUL_YEARS)})", warning)
     advice = "Choose the date format, or choose another column."
     return parsed_dates(table, name, code, advice, "order")
 

@@ -250,7 +250,7 @@ def test_any_bytes_are_a_table_or_a_message(data: bytes) -> None:
 
 def test_a_year_of_two_digits_that_may_be_of_the_last_century_is_named() -> None:
     (warning,) = read("name,born\nAnn,31.12.55\nBob,13.01.99\n").warnings
-    assert "55 was read as 2055. If you meant 1955" in warning
+    assert "two-digit years, from 1969 to 2068" in warning
     assert read("name,paid\nAnn,31.12.24\nBob,13.01.99\n").warnings == []
 
 

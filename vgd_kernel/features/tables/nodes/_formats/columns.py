@@ -14,6 +14,7 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
 
+from vgd_kernel.features.tables.nodes._columns import DOUBTFUL_YEARS, TWO_DIGIT_YEARS
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
 from vgd_kernel.features.tables.nodes._formats.dates import (
     GUESSED_ZONE,
@@ -98,9 +99,6 @@ _COMMA = (
     'was read with a decimal comma, so that a cell such as "10,20" is 10.2. Set "Decimal '
     'separator" to confirm this, or the column type to text'
 )
-_FAR_YEAR = 2040
-"""From this year on, a two-digit year may as well be a birth year a century earlier."""
-
 _NAMED_CELLS = 5
 _NAMED_COLUMNS = 5
 _LOGGED_COLUMNS = 50
@@ -505,12 +503,9 @@ def _report(name: str, typed: TypedColumn, reading: Reading) -> None:
     elif typed.rule.unit and typed.rule.kind == "number":
         reading.notes.append(f"Column {quoted(name)} was read without its unit, {typed.rule.unit}.")
     if any("%y" in format for format in typed.rule.formats):
-        year = pc.max(pc.year(typed.values)).as_py() or 0
-        if _FAR_YEAR <= year <= 2068:  # strptime reads 69 as 1969
-            reading.warnings.append(
-                f"Column {quoted(name)} has two-digit years, and {year % 100} was read as {year}. "
-                f"If you meant {year - 100}, save the file with four-digit years."
-            )
+        years = set(pc.unique(pc.year(typed.values)).to_pylist())
+        remarks = reading.notes if years.isdisjoint(DOUBTFUL_YEARS) else reading.warnings
+        remarks.append(TWO_DIGIT_YEARS.format(quoted(name)))
 
 
 def type_column(column: Column, options: Options) -> TypedColumn:

@@ -287,8 +287,13 @@ def round_decimal(values: Any, digits: int = 0, half_even: bool = False, mode: s
     return pd.Series(result, index=values.index, dtype="float64" if is_short else values.dtype)
 
 
-def round_quotient(left: Any, right: Any, digits: int, mode: str) -> Any:
-    """Divide two columns, and round the exact quotients in a mode of Python's decimals."""
+def round_quotient(left: Any, right: Any, digits: int, mode: str, is_used: Any) -> Any:
+    """Divide two columns, and round the exact quotients in a mode of Python's decimals.
+
+    In a row that is not used, a division by zero is empty; an infinity would change the type.
+    """
+    if not np.all(is_used):
+        left = left.mask((as_floats(right) == 0) & ~np.asarray(is_used, bool))
     right = padded_decimals(right) if right.dtype in ("float64", "Float64") else right
     if digits >= 0 and common_digits(left, right):
         scale = max(decimal_digits(left)[1] - digits, decimal_digits(right)[1])

@@ -58,6 +58,16 @@ def parse_times(values: Any, format: str = "ISO8601") -> Any:
     return moments.dt.tz_convert(zone_of(both["utc"], both["local"]) or "UTC")
 
 
+def as_timestamps(days: Any) -> Any:
+    """Convert Arrow dates, for which pandas would create an object for each cell."""
+    if not isinstance(days.dtype, pd.ArrowDtype):
+        return days.astype("datetime64[s]")
+    import pyarrow as pa
+
+    times = pa.array(days).to_numpy(zero_copy_only=False).astype("datetime64[s]")
+    return pd.Series(times, days.index, name=days.name)
+
+
 def count_unread(texts: Any, format: str) -> int:
     """Return how many strings with digits do not have a date format."""
     dates = pd.to_datetime(texts, format=format, errors="coerce", utc=True)
@@ -182,6 +192,7 @@ def fill_periods(table: Any, keys: list[str], period: str, zeros: Any, carry: bo
 __all__ = (
     "add_days",
     "add_months",
+    "as_timestamps",
     "count_unread",
     "day_spans",
     "expect_format",

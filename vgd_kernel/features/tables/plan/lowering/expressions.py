@@ -12,9 +12,9 @@ import inspect
 import re
 from collections.abc import Mapping
 from dataclasses import replace
-from functools import partial
+from functools import partial, reduce
 from itertools import permutations
-from typing import Any, TypeGuard
+from typing import Any, Literal, TypeGuard
 
 import numpy as np
 import pandas as pd
@@ -30,6 +30,7 @@ from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pand
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words
 from vgd_kernel.features.tables.plan.lowering.query import (
+    HIDDEN,
     Check,
     Evidence,
     NotLowered,
@@ -49,7 +50,7 @@ from vgd_kernel.model.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
-_EXACT_WITH_FLOATS = ("padded_decimals(", "round_quotient(")
+_EXACT_WITH_FLOATS = ("as_decimals(round_decimal(", "round_quotient(")
 _NEEDS_ALL = "It uses a conversion or function that depends on all values of a column."
 
 
@@ -62,8 +63,10 @@ class Translator:
         is_row_wise: None of them needs other rows.
     """
 
-    def __init__(self, probe: pd.DataFrame) -> None:
-        self._probe = probe
+    def __init__(self, probe: pd.DataFrame, *, has_stages: bool = False) -> None:
+        """With ``has_stages``, the terms are valid only in the operation and checks of `query`."""
+        self._probe, self._has_stages = probe, has_stages
+        self._stages: list[pl.Expr] = []
         self.reads: set[str] = set()
         self.checks: list[Check] = []
         self.is_row_wise = True
@@ -77,13 +80,15 @@ class Translator:
         return self._values[code]
 
     def query(self, operation: Transform, source: Query) -> Query:
-        return Query(
-            operation,
-            [source],
-            "row" if self.is_row_wise else "all",
-            reads=frozenset(self.reads),
-            checks=self.checks,
+        reach: Literal["row", "all"] = "row" if self.is_row_wise else "all"
+        reads, stages = frozenset(self.reads), self._stages
+        if not stages:
+            return Query(operation, [source], reach, reads=reads, checks=self.checks)
+        staged = Query(
+            partial(reduce, pl.LazyFrame.with_columns, stages), [source], reach, reads=reads
         )
+        query = Query(operation, [staged], reach, reads=reads, checks=self.checks)
+        return Query(lambda table: table.drop(each.meta.output_name() for each in stages), [query])
 
     def parse(self, code: str) -> Term:
         """Return the translation of code; see `term`."""
@@ -95,15 +100,40 @@ class Translator:
         Raises:
             NotLowered: There is none.
         """
+        term = self._operand(node)
+        if term.formula:
+            term = self._terms[ast.unparse(node)] = self._staged(term)
+        return term
+
+    def _operand(self, node: ast.expr) -> Term:
+        """Like `term`, but a float formula stays open, so that it can be part of a longer one."""
         code = ast.unparse(node)
         if code not in self._terms:
             value = self.value(node)
             term = self._native(node, value) if _uses_table(node) else Term(value)
-            self._terms[code] = term or self._in_batches(node, value)
+            if term is None or (
+                term.source is not None and term.dtype.kind == "f" and not term.formula
+            ):
+                term = self._staged(term or self._in_batches(node, value))
+            self._terms[code] = term
         return self._terms[code]
+
+    def _staged(self, term: Term) -> Term:
+        """Calculate a term once, in a hidden column.
+
+        Rounding and tests for NaN repeat their operand, so nested ones would take exponential time.
+        """
+        is_needless = not np.ndim(term.value) or term.raw.meta.is_column()
+        if not self._has_stages or is_needless or is_strings(pd.Series(term.value)):
+            return term
+        name = f"{HIDDEN}stage {len(self._stages)}"
+        self._stages.append(term.raw.alias(name))
+        return replace(term, source=pl.col(name))
 
     def _native(self, node: ast.expr, value: Any) -> Term | None:
         match node:
+            case ast.Call(ast.Name(), parts) if any(map(self._is_loose, parts)):
+                return None
             case ast.Subscript(ast.Name(), ast.Constant(str(name))):
                 if kind_of(value) in ("unknown", "other"):
                     raise unsupported(name, value.dtype)
@@ -116,7 +146,7 @@ class Translator:
                 )
             case ast.Call(ast.Name("float_math"), [*earlier, ast.Constant(str(symbol)), right]):
                 left = ast.Call(node.func, earlier, []) if len(earlier) > 1 else earlier[0]
-                return self._float_math(symbol, self.term(left), self.term(right), value)
+                return self._float_math(symbol, self._operand(left), self._operand(right), value)
             case ast.Call(ast.Name("float_divmod"), [left, ast.Constant(str(symbol)), right]):
                 return self._calculate(
                     operator_of(symbol), self.term(left), self.term(right), value
@@ -151,7 +181,7 @@ class Translator:
                     return Term(value, getattr(pl, f"{name}_horizontal")(columns))
                 self.is_row_wise = False
                 return Term(value, getattr(columns[0], name)())
-            case ast.Call(ast.Attribute(column, "astype")) if (
+            case ast.Call(ast.Name("as_timestamps"), [column]) if (
                 value.dtype.kind == "M" and (days := self.term(column)).type == pl.Date
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
@@ -205,6 +235,21 @@ class Translator:
             case ast.Call(ast.Attribute(claim, "fillna"), [ast.Constant(False)]):
                 return Term(value, self.term(claim).raw, null_is_false=True)
         return self._method(node, value)
+
+    def _is_loose(self, node: ast.expr) -> bool:
+        """Return whether decimals have as many places as some floats, which no column can hold."""
+        match node:
+            case ast.Call(ast.Name("padded_decimals")):
+                return True
+            case ast.Call(ast.Name("decimal_math"), [left, _, right]):
+                return any(
+                    self.value(x).dtype.kind == "f" or self._is_loose(x) for x in (left, right)
+                )
+            case ast.Call(ast.Name("as_decimals" | "decimal_abs"), [part]) | ast.Call(
+                ast.Name("round_decimal"), [part, _]
+            ):
+                return self._is_loose(part)
+        return False
 
     def _integers(self, column: ast.expr) -> Term:
         """Parse text that has only digits, such as the partition key in ``month=02``."""
@@ -274,7 +319,7 @@ class Translator:
 
         def nested(term: Term) -> Any:
             """Return the whole formula, which one call calculates faster than several would."""
-            if term.formula:
+            if term.formula and not (term.source is not None and term.source.meta.is_column()):
                 return nested(term.formula[0]), term.formula[1], nested(term.formula[2])
             if term.source is None and pd.notna(term.value):
                 return float(term.value)
@@ -390,7 +435,7 @@ class Translator:
         def inner(part: ast.expr) -> ast.expr:
             if not _uses_table(part):
                 return part
-            if not self._is_operand(part):
+            if self._is_loose(part) or not self._is_operand(part):
                 return self._over_operands(part, operands)
             name = str(len(operands))
             operands[name] = self.term(part)

@@ -65,7 +65,7 @@ def lower_code(step: TableStep, source: Query) -> Query:
 
 def _warning_if(condition: str, warning: str, source: Query, probe: pd.DataFrame) -> Query:
     """Return a query that passes a table through, and checks `Table.warn_if` on it."""
-    translator = Translator(probe)
+    translator = Translator(probe, has_stages=True)
     values = translator.parse(condition.removesuffix(VARIES)).exact
     if condition.endswith(VARIES):
         check = Check(
@@ -138,7 +138,7 @@ def translate(code: str, source: Query, probe: pd.DataFrame) -> Query:
 
 
 def _table(node: ast.expr, source: Query, probe: pd.DataFrame) -> Query:
-    translator = Translator(probe)
+    translator = Translator(probe, has_stages=True)
     match node:
         case ast.Name():
             return source

@@ -28,7 +28,7 @@ def lower_check(step: check_table.CheckTable, source: Query) -> Query:
             check = _unique(keys, skips_empty=bool(rule.columns))
             query = Query(_unchanged, [query], "keys", [keys], frozenset(names), checks=[check])
         elif rule.test not in ("has columns", "exact columns"):  # the probe has passed those
-            translator = Translator(source.sample)
+            translator = Translator(source.sample, has_stages=True)
             problems = rule.model_copy(update={"columns": names}).problems(table, f"rules.{at}")
             counts = {text: translator.parse(code).exact.sum() for text, code in problems}
             for code in table.conditions:  # pandas gives these warnings
