@@ -103,12 +103,17 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
 
 
 def _compared_as_numbers(step: FilterRows, probe: pd.DataFrame) -> list[str]:
-    table = Table(TABLE, probe.head(0))
+    used = f"{step.expression} {' '.join(rule.column for rule in step.rules)}"
+    if not (texts := [name for name in probe.columns if name in used and is_strings(probe[name])]):
+        return []
+    table = Table(
+        TABLE, probe.head(0).astype({x: "string" for x in texts if probe[x].dtype == object})
+    )
     try:
-        code = "".join(step.write(table))
+        code = "".join(step.statements([table], TABLE).lines)
     except ExpressionError:
         return []
-    return [name for name in probe.columns if f"(plain_numbers({table.column(name)})," in code]
+    return [name for name in texts if f"(plain_numbers({table.column(name)})," in code]
 
 
 def _for_probes(step: TableStep) -> TableStep:
