@@ -25,6 +25,13 @@ def numeric_text_columns(value: Any) -> list[str]:
     ]
 
 
+def clock_text_columns(frame: Any, names: Iterable[str]) -> list[str]:
+    """Return the columns with text such as 7:45, among those with some lowercase names."""
+    named = ((str(name), cells) for name, cells in frame.items() if str(name).lower() in names)
+    is_strings, is_clock_text = functions()["is_strings"], functions()["is_clock_text"]
+    return [name for name, cells in named if is_strings(cells) and is_clock_text(cells)]
+
+
 async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Sequence[str]) -> Any:
     """Return a copy with some columns as numbers, and warn about nonnumeric cells."""
     table = Table("table", frame)

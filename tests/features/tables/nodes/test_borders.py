@@ -948,3 +948,44 @@ def test_a_guessed_century_is_reported(is_streamed, year, warns):
     rows = source(d=[f"25/03/{year}"])
     _, log = outcome(rows.dates_and_text("d", action="read", order="format", format="%d/%m/%y"))
     assert ("two-digit" in log) == warns
+
+
+@pytest.mark.parametrize("others", [[], ["OFF"] * 5])
+@pytest.mark.parametrize(
+    "times", [["08:00:00", "13:30:00"], ["8:00", "+13:30"], ["8:00 AM", "1:30 pm"]]
+)
+@pytest.mark.parametrize("condition", ['w > "8:00"', 'w = "13:30"', 'w in ("13:30", "x")', "w > v"])
+def test_times_are_compared_by_value(is_streamed, times, others, condition):
+    cells = [*times, *others, None]
+    table, _ = outcome(source(w=cells, v=["9:00"] * len(cells)).filter_rows(condition))
+    assert table["w"].to_pylist() == times[1:]
+
+
+def test_times_with_seconds_or_halves_of_the_day_are_subtracted():
+    rows = source(a=["08:00:00", "00:00:00"], b=["12:30 PM", "12:15 AM"])
+    assert outcome(rows.add_column("h", "hours(b - a)"))[0]["h"].to_pylist() == [4.5, 0.25]
+
+
+def test_a_total_of_times_is_reported():
+    reading = read_table(b"id,name,w\n001,Ann,38:30\n002,Bo,20:15\nTotal,,58:45\n", Options())
+    assert "may be a total" in reading.warnings[0]
+
+
+def test_durations_in_sqlite_keep_their_meaning_or_warn():
+    spans = [datetime.timedelta(hours=7.75)]
+    with source(w=spans).sql(table="t", file="a.sqlite").flow.run() as run:
+        assert run.wait(60)
+    assert "seconds" in read_table("a.sqlite", Options()).warnings[0]
+    for options in (Options(keeps_types=True), Options(types={"w": "duration"})):
+        assert read_table("a.sqlite", options).frame["w"].tolist() == spans
+    assert "cannot add up" in outcome(source(w=spans), "b.sqlite")[1]
+    assert "7:45 as 7" in outcome(source(w=["7:45"]).sql("SELECT sum(w) FROM payload"))[1]
+
+
+@pytest.mark.parametrize("pay", ["max(h - 8, 0) * r * 1.5", "if(h > 8, (h - 8) * r * 1.5, 0)"])
+def test_the_noise_of_a_float_factor_decides_no_tie(is_streamed, pay):
+    minutes = range(480, 800)
+    rows = source(h=[m / 60 for m in minutes], r=[Decimal("21.10")] * len(minutes))
+    table, _ = outcome(rows.add_column("x", f"round({pay}, 2)"))
+    exact = (Fraction((m - 480) * 211, 400) for m in minutes)
+    assert table["x"].to_pylist() == list(map(ROUNDINGS["round({}, 2)"], exact))

@@ -21,7 +21,11 @@ from vgd_kernel.features.sql.statements import (
     written_tables,
 )
 from vgd_kernel.features.tables.nodes._frames import table_payload
-from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
+from vgd_kernel.features.tables.stray_text import (
+    clock_text_columns,
+    numeric_text_columns,
+    with_numbers,
+)
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import SENDER, step_results
@@ -152,6 +156,11 @@ async def typed_payload(
         for name in _empty_columns(frame, "f") if _is_frame(frame) else ():  # pandas' default type
             if re.search(_AS_TEXT.format(rf'["`]?\b{re.escape(str(name))}\b["`]?'), sql):
                 frame = frame.astype({name: "string"})
+        if _is_frame(frame) and database.dialect in ("sqlite", "mysql") and not database.table:
+            calculated = calculated_names(sql, database.dialect)
+            for name in await asyncio.to_thread(clock_text_columns, frame, calculated):
+                text = f'Column "{name}" is text, so SQL calculates with 7:45 as 7.'
+                ctx.log(f"{text} Convert it with hours(…) in a formula first.", level="warn")
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):
             return frame
         needed = set() if database.table else calculated_names(sql, database.dialect)

@@ -30,7 +30,7 @@ _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
-INTEGER_TEXT = "[1-9][0-9]*"
+INTEGER_TEXT = "[1-9][0-9]*(?::[0-5][0-9])*"
 LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 TWO_DIGIT_YEARS = (

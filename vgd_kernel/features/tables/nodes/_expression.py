@@ -407,6 +407,14 @@ def _chained(helper: str, left: Value, sign: str, right: Value) -> str:
     return f'{helper}({left.code}, "{sign}", {right.code})'
 
 
+def _is_typed_time(text: Value, other: Value) -> bool:
+    """Return whether a column of text meets a constant such as "8:00"."""
+    from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK  # it loads pandas
+
+    is_column = text.kind == "text" and not text.is_single
+    return is_column and re.fullmatch(CLOCK, str(other.constant)) is not None
+
+
 def _may_compare_by_value(sign: str, left: Value, right: Value) -> bool:
     """Return whether two texts could be dates, times or numbers, which have their own order."""
     if left.column is None or (left.kind, right.kind) != ("text", "text"):
@@ -452,6 +460,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if sign not in ("==", "!=") and (order := scope.shared_order([left, right])):
         code = f"{scope.ranks(left, order)} {sign} {scope.ranks(right, order)}"
         return Value(code, "boolean", Binding.COMPARISON)
+    if _is_typed_time(left, right):
+        return Value(f'compare_clock({left.code}, "{sign}", {right.code})', "boolean")
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
     left, right = _comparable(scope, sign, left, right)
@@ -623,6 +633,11 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         if item.constant is UNDEFINED:
             advice = 'Use only constants in a list. To compare with columns, use "=" and "or".'
             raise scope.wrong("The list contains a calculated value", advice, item.span)
+    if times := [item for item in items if _is_typed_time(value, item)]:
+        others = [item for item in items if item not in times]
+        claims = [_membership(scope, value, others)] if others else []
+        code = f'compare_clock({value.code}, "==", {", ".join(item.code for item in times)})'
+        return operate(scope, "or", [*claims, Value(code, "boolean")])
     value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
     value, *filled = _comparable(scope, "==", value, *filled)

@@ -28,6 +28,9 @@ from vgd_kernel.features.tables.preview import Term
 from vgd_kernel.model import UNDEFINED
 
 _MAX_COUNT = 10_000
+_NOISE_PLACES = 8
+"""So many places beyond those that are kept, the noise of a float factor must not decide a tie."""
+
 _ATOM = r"(?:\\.|\[[^\]]*\]|[^\\()\[|])"
 _NESTED_REPETITION = re.compile(rf"(?<!\\)\((?:\?:)?{_ATOM}[+*](?:{_ATOM}[?*])*\)[+*]")
 """``(a+)+`` and ``(\\w+ ?)*``: the slow patterns that people write by accident."""
@@ -135,9 +138,10 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             first, kind = scope.to("duration", first), kind if name == "rank" else "duration"
         elif first.is_decimal and name in (*_GROWING, "floor", "ceil"):
             exact = scope.decimals(first)
-            if name.startswith("round") and (padded := scope.padded(exact)) != exact:
+            if name in ROUNDINGS and scope.has_floats(exact):
                 places = int(_fixed(scope, "digits", arguments[1])) if arguments[1:] else 0
-                exact, template = padded, f"as_decimals({template}, (38, {max(places, 0)}))"
+                exact = f"round_decimal({scope.padded(exact)}, {max(places, 0) + _NOISE_PLACES})"
+                template = f"as_decimals({template}, (38, {max(places, 0)}))"
             first, is_decimal = Value(f"as_decimals({exact})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
         elif name == "length" and first.column and has_lists(scope.table, first.column):

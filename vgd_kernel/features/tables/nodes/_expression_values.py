@@ -228,8 +228,10 @@ class Scope:
             return self._duration(value)
         if value.kind != "text" or value.column is None or self.table.frame is None:
             return value
+        if _columns.looks_like_durations(self.table, value.column):
+            return self._duration(value)
         kind = functions()["order_kind"](self.table.frame[value.column])
-        return self.to(kind, value) if kind in ("date", "duration") else value
+        return self.to(kind, value) if kind == "date" else value
 
     def guarded(self, value: Value) -> Value:
         """Add a check for exported code that raises if `holds_numbers` is no longer the same."""
@@ -312,6 +314,10 @@ class Scope:
         left, sign, right = self._operands[code]
         return _DECIMAL_MATH.format(operand(left), sign, operand(right))
 
+    def has_floats(self, code: str) -> bool:
+        """Return whether some part of the code calculates with both decimals and floats."""
+        return any(part in code and self.padded(part) != part for part in self._operands)
+
     def series(self, value: Value) -> Value:
         """Broadcast a scalar value to a Series."""
         code = f"pd.Series({value.code}, index={self.table}.index)"
@@ -350,7 +356,7 @@ class Scope:
                 raise self._type_error("duration", value)
             code = f"pd.Timedelta({literal(str(duration))})"
         elif value.kind == "number":
-            if value.constant and isinstance(value.constant, int):
+            if value.constant and value.constant is not UNDEFINED and value.constant % 0.25 == 0:
                 self.table.warn(
                     f"The number {value.constant} is used as a duration in days. For hours, "
                     f'write "{value.constant}h".'

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
     row_text,
 )
 from vgd_kernel.features.tables.nodes._formats.sources import without_secrets
-from vgd_kernel.features.tables.nodes._helpers import arrow_columns, notation, strings
+from vgd_kernel.features.tables.nodes._helpers import arrow_columns, notation, strings, times
 from vgd_kernel.features.tables.nodes._table import PandasCode, is_code_name, literal
 
 _LINE_LENGTH = 88
@@ -63,7 +63,7 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
     code = PandasCode(
         lines,
         frame,
-        [*imports, *definitions(lines, arrow_columns, notation, strings, script_reading)],
+        [*imports, *definitions(lines, arrow_columns, notation, strings, times, script_reading)],
     )
     if is_local:
         _verify(code, result, frame)

@@ -373,7 +373,7 @@ def _number(cell: Any, options: Options) -> Any:
 
 def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> None:
     texts = [each.values for each in typed.values() if each.rule.kind == "text"]
-    if len(texts) == len(typed):
+    if len(texts) == len(typed) and not any(count(matches(x, r"^\d+:\d\d")) for x in texts):
         return
     for column in texts[:2]:
         if count(matches(pc.unique(column), MAY_BE_TOTAL)):

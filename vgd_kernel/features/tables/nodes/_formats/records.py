@@ -346,7 +346,9 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
             with suppress(pa.ArrowInvalid):  # SQLite stores 5.00 as an integer
                 column.values = column.values and column.values.cast(kind)
         exact = None if column.name in options.types else _exact_type(stored)
-        if exact and not options.keeps_types:
+        if stored == "INTERVAL" and column.values is not None:
+            _read_seconds(column, options, reading)
+        elif exact and not options.keeps_types:
             changed.append(column.name)
         elif exact and not _convert_exactly(column, exact):
             reading.warnings.append(
@@ -365,6 +367,20 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
             f"To keep it, turn on {KEEP_TYPES}."
         )
     return Cells(columns, range(1, len(rows) + 1), decimal=".")
+
+
+def _read_seconds(column: Column, options: Options, reading: Reading) -> None:
+    """Convert the durations that the sql node has stored, if asked to; otherwise warn."""
+    kind = options.types.get(column.name, "duration" * options.keeps_types)
+    if kind == "duration" and column.values is not None:
+        microseconds = pc.round(pc.multiply(column.values.cast(pa.float64(), safe=False), 1e6))
+        column.values = microseconds.cast(pa.int64()).cast(pa.duration("us"))
+        column.objects, reading.irregularity = None, "it has durations in seconds"
+    elif not kind:
+        reading.warnings.append(
+            f"Column {quoted(column.name)} is INTERVAL, and was read as numbers of seconds, but "
+            "formulas take numbers for days. Set the column type to duration or number."
+        )
 
 
 def _exact_type(declared: str) -> Any:

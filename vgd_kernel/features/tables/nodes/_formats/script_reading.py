@@ -20,6 +20,7 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
     ungrouped,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_is_object
+from vgd_kernel.features.tables.nodes._helpers.times import plain_clocks
 
 NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """Common markers for a missing value. Text columns keep them: NA is Namibia."""
@@ -232,7 +233,7 @@ def as_dates(
 
 def read_durations(cells: pd.Series) -> pd.Series:
     """Parse durations such as 7:30, 30:00:00 and 1 day, 6:00:00."""
-    cells = cells.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
+    cells = plain_clocks(cells)
     shape = r"-?(?:\d{1,5} days?,? \+?)?\d{1,6}:[0-5]\d:[0-5]\d(?:\.\d{1,6})?|P-?\d+DT[\d.HMS]+"
     cells = cells.where(cells.str.fullmatch(shape, na=False))
     return pd.to_timedelta(cells, errors="coerce").dt.as_unit("us")

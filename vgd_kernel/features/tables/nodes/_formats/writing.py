@@ -244,7 +244,7 @@ def _refuse_far_times(frame: pd.DataFrame) -> None:
 def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     """Yield a warning for each column whose type the format does not have."""
     if format in ("csv", "excel") and len(frame) and frame.tail(1).isna().all(axis=None):
-        yield f"The last row is empty in {listed([*frame])}, so it will not be read back."
+        yield f"The last row is empty in {listed([*frame])}, so it may not be read back."
     lacking = {list, dict, np.ndarray} if format in ("csv", "excel", "sqlite") else set()
     for name, column in frame.items() if format not in ("parquet", "feather") else ():
         is_arrow = isinstance(column.dtype, pd.ArrowDtype) and column.dtype.kind != "M"
@@ -260,6 +260,11 @@ def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
             yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
         elif format == "excel" and _becomes_text(column):
             yield f"Column {quoted(name)} has long decimals or old dates, which are text in Excel."
+        elif format == "sqlite" and column.dtype.kind == "m":
+            yield (
+                f"Column {quoted(name)} has durations, which were written as text that SQL cannot "
+                "add up or sort. For that, convert them with hours(…) in a formula."
+            )
         elif format in ("json", "jsonl") and strings.is_nested(column):
             yield from json_losses(name, pa.array(column))
         elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):

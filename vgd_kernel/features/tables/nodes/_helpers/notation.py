@@ -13,6 +13,7 @@ from vgd_kernel.features.tables.nodes._helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 
 UNIT = r"R\$|US\$|[€$£¥₹₽₺₩%]|CHF|EUR|USD|GBP|PLN|SEK|NOK|DKK|kr\.?|zł|Kč"
+CLOCK = r"[-+]?\d+:[0-5]\d(?::[0-5]\d(?:\.\d+)?)?(?: ?[AaPp][Mm])?"
 SPACES = " \xa0\u202f\u2009"
 GROUPING = f"'’{SPACES}"
 BARE_STEPS = (
@@ -112,7 +113,7 @@ def matching_share(values: Any, pattern: str) -> float:
 
 def is_clock_text(values: Any) -> bool:
     """Return whether at least half of the strings of a column are like 7:30."""
-    return matching_share(values, r"-?\d+:[0-5]\d(?::[0-5]\d)?") >= 0.5
+    return matching_share(values, CLOCK) >= 0.5
 
 
 def is_mostly_numbers(values: Any) -> bool:

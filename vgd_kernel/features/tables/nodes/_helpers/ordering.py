@@ -15,6 +15,7 @@ from vgd_kernel.features.tables.nodes._helpers.arithmetic import (
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.notation import (
+    CLOCK,
     is_clock_text,
     iso_dates,
     matching_share,
@@ -46,10 +47,10 @@ def order_kind(values: Any, is_compared: bool = False) -> str:
     Timestamps in one ISO notation count as text, unless they are compared with other values.
     """
     if matching_share(values, r"\D{0,5}\d.*|.*\s\d.*") < 0.5:
-        return "text"
+        return "duration" if is_compared and matching_share(values, CLOCK) else "text"
     if is_numeric_text(values):
         return "number"
-    if matching_share(values, r"\d{4}-\d\d-\d\d|\d\d:\d\d:\d\d") == 1:
+    if matching_share(values, r"\d{4}-\d\d-\d\d" + r"|\d\d:\d\d:\d\d" * (not is_compared)) == 1:
         return "text"  # which gives the same order
     if not is_compared and have_one_notation(values):
         return "text"
@@ -87,6 +88,19 @@ def compare_text(left: Any, sign: str, right: Any) -> Any:
             left, right = left.dt.tz_localize(None), right.dt.tz_localize(None)
         left = left.dt.normalize() if is_day else left
     return apply_operator(left, sign, right).fillna(sign == "!=").astype(bool)
+
+
+def compare_clock(values: Any, sign: str, *times: str) -> Any:
+    """Compare strings with any of some times; words count as empty, and 8:00-9:00 as text."""
+    codes, distinct = values.astype("string").factorize()
+    texts = pd.Series(distinct)
+    spans = parse_durations(texts)
+    is_text = spans.isna().to_numpy() & texts.str.match(r"\d").to_numpy(bool)
+    claims = np.zeros(len(texts), bool)
+    for time, span in zip(times, parse_durations(pd.Series(times)), strict=True):
+        as_text = apply_operator(texts, sign, time).to_numpy(bool)
+        claims |= np.where(is_text, as_text, apply_operator(spans, sign, span))
+    return pd.Series(np.append(claims, sign == "!=")[codes], values.index)
 
 
 def as_listed_dates(values: Any, dates: list[str]) -> Any:
@@ -240,6 +254,7 @@ __all__ = (
     "as_listed_dates",
     "base_letters",
     "comparable_text",
+    "compare_clock",
     "compare_text",
     "declared_extreme",
     "declared_rank",

@@ -81,11 +81,24 @@ def expect_format(texts: Any, format: str, unread: int) -> Any:
     return texts
 
 
+def plain_clocks(texts: Any) -> Any:
+    """Rewrite +7:30 and 7:30 PM as 7:30:00 and 19:30:00."""
+
+    def without_half(match: Any) -> str:
+        return f"{int(match[1]) % 12 + 12 * (match[3] in 'Pp')}{match[2]}"
+
+    if texts.str.contains("[AaPp][Mm]$", na=False).any():
+        pattern = r"^(0?\d|1[0-2])(:[\d:.]+)\s?([AaPp])[Mm]$"
+        texts = texts.str.replace(pattern, without_half, regex=True)
+    texts = texts.str.replace(r"^\+(\d+:)", r"\1", regex=True)
+    return texts.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
+
+
 def parse_durations(values: Any) -> Any:
     """Parse durations such as 7:30, 30:00:00 or 90min. Numbers other than 0 need a unit."""
     texts = values.astype("string").str.strip()
     texts = texts.str.replace("^0$", "0:00", regex=True)
-    texts = texts.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)
+    texts = plain_clocks(texts)
     texts = texts.str.replace(r"(\d ?)d\b", r"\1D", regex=True)
     is_valid = texts.str.contains("[:A-Za-z]", na=False) & ~texts.str.contains(r"\d,\d", na=False)
     spans = pd.to_timedelta(texts.where(is_valid), errors="coerce")

@@ -50,7 +50,7 @@ from vgd_kernel.model.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
-_EXACT_WITH_FLOATS = ("as_decimals(round_decimal(", "round_quotient(")
+_EXACT_WITH_FLOATS = ("as_decimals(round_", "round_quotient(")
 _NEEDS_ALL = "It uses a conversion or function that depends on all values of a column."
 
 
@@ -245,9 +245,9 @@ class Translator:
                 return any(
                     self.value(x).dtype.kind == "f" or self._is_loose(x) for x in (left, right)
                 )
-            case ast.Call(ast.Name("as_decimals" | "decimal_abs"), [part]) | ast.Call(
-                ast.Name("round_decimal"), [part, _]
-            ):
+            case ast.Call(
+                ast.Name("as_decimals" | "decimal_abs" | "round_down" | "round_up"), [part]
+            ) | ast.Call(ast.Name("round_decimal"), [part, _]):
                 return self._is_loose(part)
         return False
 

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     unclear_date,
     unclear_dates_warning,
 )
-from vgd_kernel.features.tables.nodes._helpers.notation import UNIT
+from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK, UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text
@@ -53,13 +53,14 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
         return table.select(
             rows=(may_be_number(pl.col(name)) | is_date).sum(),
             dates=is_date.sum(),
+            clocks=pl.col(name).str.contains(rf"^\s*{CLOCK}\s*$").sum() if is_compared else 0,
             filled=is_filled.sum(),
             spread=(lengths.max() - lengths.min()).fill_null(0),
         )
 
     def judge(evidence: Evidence) -> list[str]:
         may_be_values = 2 * evidence.counts["rows"] >= evidence.counts["filled"] > 0
-        if may_be_values:
+        if may_be_values or evidence.counts["clocks"]:
             values = evidence.fetch(column)[name]
             kind = order_kind(values, is_compared)
             if kind != "text":
