@@ -158,8 +158,9 @@ def test_times_and_decimals_keep_their_meaning(expression, expected):
 def test_a_time_of_day_takes_only_times():
     frame, _ = CleanTable(rules=[{"columns": ["clock"], "value": "12:00"}]).apply(TABLE)
     assert cells(frame["clock"]) == [EARLY, NOON.time()]
-    with pytest.raises(ExpressionError, match="8:30 AM"):
-        formula('clock = "8:30 AM"')
+    assert formula('clock = "8:30 AM"') == formula('clock = "08:30"')
+    with pytest.raises(ExpressionError, match="18:30 AM"):
+        formula('clock = "18:30 AM"')
 
 
 def test_times_with_and_without_a_zone_warn():
