@@ -989,3 +989,21 @@ def test_the_noise_of_a_float_factor_decides_no_tie(is_streamed, pay):
     table, _ = outcome(rows.add_column("x", f"round({pay}, 2)"))
     exact = (Fraction((m - 480) * 211, 400) for m in minutes)
     assert table["x"].to_pylist() == list(map(ROUNDINGS["round({}, 2)"], exact))
+
+
+@pytest.mark.parametrize(
+    ("formula", "warning"),
+    [
+        ('d >= "2024-01-05 00:00"', ""),
+        ("d >= t", ""),
+        ('left(t, 10) > "2024-01-01"', ""),
+        ('d > "15.06.2024"', "as text"),
+        ('trim(e) > "2024-01-01"', "as text"),
+        ('t > "09:00"', "time of day"),
+        ('w + "0:30"', "joins its times"),
+    ],
+)
+def test_dates_in_text_are_taken_by_value_or_warn(is_streamed, formula, warning):
+    rows = source(d=["2024-01-05"], e=["05.01.2024"], t=["2024-01-05T00:00:00"], w=["8:00"])
+    table, log = outcome(rows.add_column("x", formula))
+    assert warning in log if warning else table["x"].to_pylist() == [True]

@@ -61,6 +61,13 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
 }  # fmt: skip
 """Computes the bound of an integer result from the bounds of the operands."""
 
+_ISO_DAY = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
+_UNSORTED = (
+    r"\d\d?[-./]\d\d?[-./]\d\d|\d{4}(?:[./]\d+[./]|-\d-|-\d\d-\d$)"
+    r"|\d:\d\d|[\d:]+ ?[AaPp][Mm]$|[\d.]+ ?(?:h|min)$"
+)
+"""The start of a date, time or duration whose order as text may not be that of its value."""
+
 _KEEP_DAYS = ("today", "+", "-", "add_months", "if", "coalesce", "min", "max", "previous")
 _DECIMAL_SIGNS = ("+", "-", "*", "/")
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "==": "==", "!=": "!="}
@@ -252,7 +259,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
     left, right = parts
     if sign in _MIRRORED:
         return _compare(scope, sign, left, right)
-    if sign == "-" or (sign == "+" and "number" in (left.kind, right.kind)):
+    if sign == "-" or (sign == "+" and {"date", "number"} & {left.kind, right.kind}):
         left, right = scope.as_time(left), scope.as_time(right)
     if sign in "+-" and "date" in (left.kind, right.kind):
         return _shift(scope, sign, left, right)
@@ -261,6 +268,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
     if sign == "+":
         left, right = scope.guarded(left), scope.guarded(right)
         if _joins_texts(scope, left, right):
+            _warn_of_joined_times(scope, *parts)
             is_certain = any(part.kind == "text" and part.column is None for part in parts)
             return call(scope, "concat", parts if is_certain else [left, right], span)
         if all(part.kind == "text" for part in parts) and (name := left.column or right.column):
@@ -304,6 +312,45 @@ def _joins_texts(scope: Scope, *values: Value) -> bool:
         and (value.column is None or not looks_like_numbers(scope.table, value.column))
         for value in values
     ) and all(value.kind != "number" or value.column is not None for value in values)
+
+
+def _warn_of_joined_times(scope: Scope, left: Value, right: Value) -> None:
+    if (
+        left.column
+        and left.kind == right.kind == "text"
+        and (right.column or _is_typed_time(left, right))
+    ):
+        scope.table.warn_if(
+            " & ".join(
+                _starts_like(scope, x, "[0-9]+:[0-5][0-9]") for x in (left, right) if x.column
+            ),
+            f'Column "{left.column}" is text, so + joins its times. To add them, use duration(…).',
+        )
+
+
+def _starts_like(scope: Scope, text: Value, pattern: str) -> str:
+    cells = scope.series(scope.to("text", text)).within()
+    return f"{cells}.str.contains({literal(f'^(?:{pattern})')}, na=False)"
+
+
+def _warn_of_text_order(scope: Scope, left: Value, right: Value) -> None:
+    """Warn if dates or times that `compare_text` cannot take by value are ordered as text."""
+    if (left.kind, right.kind) != ("text", "text"):
+        return
+    warning = "Dates or times are compared as text. Convert both sides with date(…) or duration(…)."
+    if _is_typed_time(left, right):
+        advice = "Compare hour(…) instead."
+        scope.table.warn_if(
+            _starts_like(scope, left, _ISO_DAY),
+            f"Dates are compared with a time of day, as text. {advice}",
+        )
+    elif re.match(_UNSORTED, str(right.constant)):
+        scope.table.warn(f"{warning} Write a date as 2024-01-31.")
+    elif not _may_compare_by_value("<", left, right) and (
+        not right.is_single or re.match(_ISO_DAY, str(right.constant))
+    ):
+        for each in (side for side in (left, right) if not side.is_single):
+            scope.table.warn_if(_starts_like(scope, each, _UNSORTED), warning)
 
 
 def _with_duration(scope: Scope, sign: str, left: Value, right: Value, span: Span | None) -> Value:
@@ -460,6 +507,8 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if sign not in ("==", "!=") and (order := scope.shared_order([left, right])):
         code = f"{scope.ranks(left, order)} {sign} {scope.ranks(right, order)}"
         return Value(code, "boolean", Binding.COMPARISON)
+    if sign not in ("==", "!="):
+        _warn_of_text_order(scope, left, right)
     if _is_typed_time(left, right):
         return Value(f'compare_clock({left.code}, "{sign}", {right.code})', "boolean")
     if any(map(scope.is_clock, (left, right))):

@@ -79,6 +79,10 @@ def time_values(values: Any, kind: str, keeps_zone: bool = False) -> Any:
 def compare_text(left: Any, sign: str, right: Any) -> Any:
     """Compare strings with a column or a string; by value if both are numbers or times."""
     kind, other = order_kind(left, is_compared=True), pd.Series(right, index=left.index)
+    if (
+        kind == "text" and matching_share(left, r"\d{4}-\d\d-\d\d") == 1
+    ):  # as text, days match only days
+        kind = "date" if order_kind(other.drop_duplicates(), is_compared=True) == "date" else kind
     if kind == "number" and is_numeric_text(other):
         return compare_exactly(plain_numbers(left), sign, plain_numbers(other))
     if kind in ("date", "duration") and (times := time_values(other, kind, True)).count():

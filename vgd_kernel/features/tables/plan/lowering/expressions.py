@@ -186,6 +186,8 @@ class Translator:
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
             case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
+                if isinstance(right, ast.Constant) and ":" in str(right.value):
+                    raise NotLowered("It compares text with a time.")
                 for side in (left, right) if hasattr(self.value(right), "name") else (left,):
                     name = self.value(side).name
                     self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
