@@ -928,6 +928,7 @@ def test_a_number_selects_partitions_with_leading_zeros(monkeypatch, condition):
         ("round(p * f, 2)", ["39.98", "5.00"]),
         ("round(p * (b - a) / 365, 2)", ["119.94", "0.0"]),
         ("p * f > 6", ["True", "False"]),
+        ("p * (b - a)", ["43778.10", "0.00"]),
         ("p * (1 - n * 0.05)", ["47.9760", "10.0000"]),
         ("p - round(p / 1.19, 2)", ["19.15", "1.60"]),
         ("if(n = 0, 0, round(p * (1 / n), 2))", ["10.00", "0.00"]),
@@ -1007,3 +1008,27 @@ def test_dates_in_text_are_taken_by_value_or_warn(is_streamed, formula, warning)
     rows = source(d=["2024-01-05"], e=["05.01.2024"], t=["2024-01-05T00:00:00"], w=["8:00"])
     table, log = outcome(rows.add_column("x", formula))
     assert warning in log if warning else table["x"].to_pylist() == [True]
+
+
+@pytest.mark.parametrize(
+    ("rows", "warning"),
+    [("x,100,100\ny,80,closed\n", "different values"), ("x,3.1,3.10\n", "trailing zeros")],
+)
+def test_unpivoted_numbers_of_other_spellings_warn(rows, warning):
+    Path("a.csv").write_text("t,a,b\n" + rows)
+    values = Flow().read_table("a.csv").pivot_table(action="unpivot", rows=["t"])
+    assert warning in outcome(values.group_rows("value"), "out.csv")[1]
+
+
+@pytest.mark.parametrize("count", [1, 200_000])
+@pytest.mark.parametrize(("other", "warns"), [(b"950", True), (b"0.950", False)])
+def test_a_point_that_may_mark_thousands_warns(count, other, warns):
+    reading = read_table(b"id,net\n" + b"a,1.200\nb,%s\n" % other * count, Options())
+    assert ("thousands" in "".join(reading.warnings)) == warns
+
+
+def test_files_with_different_currencies_warn_although_the_type_is_set():
+    for name, sign in zip("ab", "€£", strict=True):
+        Path(f"{name}.csv").write_text(f"id,net\n1,{sign}10\n", encoding="utf-8")
+    [warning] = read_table("*.csv", Options(types={"net": "decimal(8,2)"})).warnings
+    assert "€ in a.csv and £ in b.csv" in warning

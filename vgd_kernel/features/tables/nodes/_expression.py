@@ -480,6 +480,8 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if sign == "-" and right.kind in ("date", "text"):
         left, right = scope.alike(scope.to("date", left), scope.to("date", right))
         code = f"({left.within(Binding.SUM)} - {right.within()}) / pd.Timedelta(days=1)"
+        if left.is_day and right.is_day and not is_single:
+            scope.note_rounding(code, 0)
         return Value(code, "number", Binding.PRODUCT, is_single=left.is_single and right.is_single)
     if sign == "-" and right.kind == "unknown" and right.column and scope.table.frame is not None:
         return right  # it has no values, which may be dates or days

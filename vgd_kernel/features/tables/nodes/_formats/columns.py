@@ -196,6 +196,8 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
             _note_zeros(column, rule := typed[column.name].rule, reading, is_declared=is_declared)
             if not rule.caveat and _may_be_versions(column, rule, reading.zeros.get(column.name)):
                 rule.caveat = MAY_BE_VERSIONS
+            elif reading.zeros.get(column.name) == "any" and _may_be_thousands(column, options):
+                rule.caveat = rule.caveat or _THREE_PLACES
         if (rule := typed[column.name].rule).kind == "text" and TRIM in rule.steps:
             changed.setdefault("trimmed", []).append(column.name)
         if is_guessed and rule.kind == "text" and column.objects and _has_several_types(column):
@@ -292,6 +294,12 @@ def is_version_name(name: str) -> bool:
     """Return whether a column name suggests versions or an outline: ``fw``, ``appRelease``."""
     words = re.sub(r"([a-z])([A-Z])", r"\1 \2", name).lower().replace("conversion", "")
     return bool(_VERSION_NAME.search(words))
+
+
+def _may_be_thousands(column: Column, options: Options) -> bool:
+    """Return whether all numbers are like 950 or 1.200."""
+    fits = matches(column.texts, r"^\s*-?(?:\d{1,3}|[1-9]\d{0,2}\.\d{3})\s*$")
+    return not options.decimal and count(fits) == count(matches(column.texts, r"\d"))
 
 
 def _may_be_versions(column: Column, rule: Rule, note: str | None) -> bool:

@@ -345,6 +345,11 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.warnings += [f"Column {quoted(name)} {MIXED_ZONES}." for name in without_zone]
     combined.warnings += [*_mixed_notations(parts), *absent]
     combined.warnings += [
+        f"Column {quoted(spellings.get(name, name))} is {_places(files)}, but only its "
+        "numbers were read."
+        for name, files in _mixed_units(parts, Options()).items()
+    ]
+    combined.warnings += [
         f"Column {quoted(key)} of {file} differs from its partition's name, and the file's values "
         "were kept. To get both, rename the column or the folders."
         for key, file in clashes.items()

@@ -410,6 +410,9 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
             seen = named_cells(column.iloc[: odd + 1], np.arange(odd + 1) == odd)
             if len(before := column.iloc[:odd].dropna()):
                 seen += f", below {quoted(before.iloc[0])}"
+                seen += " (only one of them is text)" * (
+                    isinstance(before.iloc[0], str) != isinstance(column.iloc[odd], str)
+                )
             raise TableError(
                 f"Could not write {name}: column {quoted(label)} contains {seen}, but "
                 f"{style.format.title()} requires a single supported type per column. Convert the "
