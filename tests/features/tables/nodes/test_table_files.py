@@ -201,7 +201,7 @@ def test_a_file_is_written_whole_or_not_at_all(
 @pytest.mark.parametrize("name", ["t.parquet", "t.feather"])
 def test_a_column_of_two_types_is_named_where_a_format_takes_one(name: str) -> None:
     frame = pd.DataFrame({"id": [1, 2, 3, 4], "size": [None, 38, "XL", 40]})
-    text = 'column "size" contains "XL" in row 3, below "38", but .* "clean table"'
+    text = 'column "size" contains "XL" in row 3, below "38" .*is text.* "clean table"'
     with pytest.raises(FlowError, match=text):
         store(frame, name)
     with pytest.raises(FlowError, match=text):
