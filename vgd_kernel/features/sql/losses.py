@@ -6,7 +6,7 @@ import re
 from collections import ChainMap
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
-from datetime import date, datetime
+from datetime import date, datetime, timedelta
 from decimal import Decimal
 from itertools import islice
 from numbers import Number
@@ -48,7 +48,7 @@ _POSITIONS = "takes a number as a position in its list. Convert the numbers to t
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers, then to text'
 _AS_TEXT = "sorts numbers, dates and booleans as text. Change its type, or send text"
 _MIXES_FORMATS = 'now mixes them with ISO dates. Match the formats with "dates and text"'
-_MERGES = "turns text such as 3.10 or 24E01 into numbers. Store codes as TEXT"
+_MERGES = "turns text such as +49, 3.10 or 24E01 into numbers. Store codes as TEXT"
 _KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
 _DROPS_ZONE = (
@@ -265,7 +265,7 @@ def _is_whole_float(cell: Any) -> bool:
 
 def _is_typed(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
-    is_typed = isinstance(value, Number | date) and str(value) not in ("nan", "NaT")
+    is_typed = isinstance(value, Number | date | timedelta) and str(value) not in ("nan", "NaT")
     return is_typed and not _is_whole_float(value)  # those have their own warning
 
 
@@ -285,7 +285,7 @@ def _is_word(cell: Any) -> bool:
 def _is_code(cell: Any) -> bool:
     """Return whether a string would lose its spelling as a number."""
     value = cell.as_py() if hasattr(cell, "as_py") else cell
-    return isinstance(value, str) and bool(re.fullmatch(r"\d+([eE]\d+|\.\d*0)", value))
+    return isinstance(value, str) and bool(re.fullmatch(r"\+\d+|\d+([eE]\d+|\.\d*0)", value))
 
 
 def columns_of(values: Any) -> dict[str, Any]:

@@ -39,6 +39,8 @@ FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
         ("duckdb", "DOUBLE", LONG, ["15 digits"]),
         ("sqlite", "DECIMAL(20,2)", LONG, ["15 digits"]),
         ("sqlite", "INTEGER", 2**60 + 1, []),
+        ("sqlite", "BIGINT", "+4155550100", ["into numbers"]),
+        ("sqlite", "TEXT", timedelta(hours=25), ["as text"]),
         ("sqlite", "BIGINT", 1 - 2**63, []),
         ("sqlite", "BIGINT", 2**63 - 1, []),
         ("sqlite", "TIMESTAMP", FINE, ["is read back without nanoseconds"]),

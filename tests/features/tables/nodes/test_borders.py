@@ -23,6 +23,7 @@ from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.features.tables.settings import TableSettings
@@ -1032,3 +1033,21 @@ def test_files_with_different_currencies_warn_although_the_type_is_set():
         Path(f"{name}.csv").write_text(f"id,net\n1,{sign}10\n", encoding="utf-8")
     [warning] = read_table("*.csv", Options(types={"net": "decimal(8,2)"})).warnings
     assert "€ in a.csv and £ in b.csv" in warning
+
+
+@pytest.mark.parametrize("direction", ["backward", "forward", "nearest"])
+@pytest.mark.parametrize("tolerance", ["", "2"])
+def test_an_as_of_join_tells_long_decimals_apart(direction, tolerance):
+    def matches(base):
+        keys = [[*(base + x for x in each), None] for each in (range(-2, 14), (10, 0, 4))]
+        tables = pa.table({"k": keys[0]}), pa.table({"k": keys[1], "v": list("abcd")})
+        join = JoinTables(how="asof", direction=direction, tolerance=tolerance)
+        return to_arrow(join.apply(*map(from_arrow, tables))[0])["v"].to_pylist()
+
+    assert matches(Decimal(89 * 10**18)) == matches(0)
+
+
+def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
+    data = b",1001,5,\n,1002,6,\n"
+    assert "outer columns" in "".join(read_table(data, Options(header_row=0)).notes)
+    assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)

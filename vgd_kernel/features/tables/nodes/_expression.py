@@ -345,7 +345,9 @@ def _warn_of_text_order(scope: Scope, left: Value, right: Value) -> None:
             f"Dates are compared with a time of day, as text. {advice}",
         )
     elif re.match(_UNSORTED, str(right.constant)):
-        scope.table.warn(f"{warning} Write a date as 2024-01-31.")
+        scope.table.warn_if(
+            _starts_like(scope, left, "[0-9]"), f"{warning} Write a date as 2024-01-31."
+        )
     elif not _may_compare_by_value("<", left, right) and (
         not right.is_single or re.match(_ISO_DAY, str(right.constant))
     ):

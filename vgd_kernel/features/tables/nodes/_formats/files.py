@@ -31,6 +31,7 @@ from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
 from vgd_kernel.features.tables.nodes._formats.layout import filled, is_plain_label
 from vgd_kernel.features.tables.nodes._formats.numbers import count, matches
 from vgd_kernel.features.tables.nodes._formats.options import (
+    KEEP_TYPES,
     Format,
     Options,
     Reading,
@@ -142,7 +143,13 @@ def read_file(source: Source, options: Options) -> Reading:
         if name != f"column {at}" or getattr(each.values, "null_count", 0) < max(len(cells.rows), 1)
     ]
     if used and reading.guesses.get("headerRow") == "0":  # an empty field is still a field
-        used = list(range(used[0], used[-1] + 1))
+        is_whole = options.keeps_types and format == "csv"
+        used += [at for at, name in enumerate(typed, 1) if is_whole or name in options.types]
+        used = list(range(min(used), max(used) + 1))
+        if format == "csv" and used[0] > 1:
+            reading.notes.append(
+                f"Empty outer columns were skipped. To keep them, turn on {KEEP_TYPES}."
+            )
     for at, name in enumerate(list(typed), 1):
         values = typed.pop(name).values
         if at in used:

@@ -10,9 +10,17 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.arithmetic import to_decimal, widen_floats
+from vgd_kernel.features.tables.nodes._helpers.arithmetic import (
+    decimal_objects,
+    to_decimal,
+    widen_floats,
+)
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_empty_text
-from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows, common_type
+from vgd_kernel.features.tables.nodes._helpers.common_types import (
+    append_rows,
+    common_type,
+    fits_floats,
+)
 from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.notation import iso_dates, plain_numbers
@@ -174,7 +182,12 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
     *by, last = on
     points = [table[last].reset_index(drop=True) for table in (left, right)]
     points = list(map(widen_floats, points, points[::-1]))
-    for at, point in enumerate(points):
+    is_long = (
+        {*map(key_kind, points)} == {"number"}
+        and any(point.dtype.kind != "i" for point in points)
+        and not all(map(fits_floats, points))
+    )
+    for at, point in enumerate(() if is_long else points):
         if key_kind(point) == "duration":
             points[at] = point.astype("timedelta64[ns]")
         elif point.dtype.kind in "OU":
@@ -192,8 +205,36 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
         keys = pd.concat(key_tables(left, right, by, ignore))
         groups = keys.groupby(list(keys.columns), sort=False).ngroup().to_numpy()
         sides[0]["group"], sides[1]["group"] = groups[: len(left)], groups[len(left) :]
+    positions = (exact_positions if is_long else nearest_positions)(sides, **options)
+    return add_matches(left, right.drop(columns=on), positions)
+
+
+def exact_positions(sides: list[Any], direction: str = "backward", tolerance: Any = None) -> Any:
+    """Like `nearest_positions`, for numbers that floats cannot tell apart; it joins their ranks."""
+    left, right = (decimal_objects(side["point"]).tolist() for side in sides)
+    ranks = {number: at for at, number in enumerate(sorted({*left, *right} - {None}))}
+    ranked = [
+        side.assign(point=[ranks.get(number, np.nan) for number in numbers])
+        for side, numbers in zip(sides, (left, right), strict=True)
+    ]
+    ways = ("backward", "forward") if direction == "nearest" else (direction,)
+    limit = to_decimal("inf" if tolerance is None else tolerance)
+
+    def closest(number: Any, *rows: float) -> float:
+        others = {row: right[int(row)] for row in rows if row >= 0}
+        gaps = {row: 0 if x == number else abs(x - number) for row, x in others.items()}
+        return min(
+            (row for row in gaps if gaps[row] <= limit), key=gaps.__getitem__, default=np.nan
+        )
+
+    candidates = (nearest_positions(ranked, direction=way) for way in ways)
+    return pd.Series(list(map(closest, left, *candidates)), dtype="float64")
+
+
+def nearest_positions(sides: list[Any], **options: Any) -> Any:
+    """Return the matching right row for each left one, given their points, groups and rows."""
+    positions = pd.Series(np.nan, index=range(len(sides[0])))
     sides = [side.dropna().sort_values("point", kind="stable") for side in sides]
-    positions = pd.Series(np.nan, index=range(len(left)))
     if all(len(side) for side in sides):
         dtype = pd.concat([side["point"].head(1) for side in sides]).dtype
         if dtype.kind in "iuf":
@@ -202,7 +243,7 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
         first, second = (side.astype({"point": dtype}) for side in sides)
         pairs = pd.merge_asof(first, second, on="point", by="group", **options)
         positions = pairs.set_index("row_x")["row_y"].reindex(positions.index)
-    return add_matches(left, right.drop(columns=on), positions)
+    return positions
 
 
 __all__ = (
