@@ -1051,3 +1051,62 @@ def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
     data = b",1001,5,\n,1002,6,\n"
     assert "outer columns" in "".join(read_table(data, Options(header_row=0)).notes)
     assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)
+
+
+def test_a_proration_of_floats_is_rounded_like_its_exact_value(is_streamed):
+    rows = [(cents, used) for cents in range(5, 6000, 10) for used in range(31)]
+    table = source(fee=[x / 100 for x, _ in rows], used=[x for _, x in rows], days=[30] * len(rows))
+    result, log = outcome(table.add_column("r", "round(fee * (1 - used / days), 2)"))
+    exact = [math.floor(x * (1 - Fraction(used, 30)) + Fraction(1, 2)) / 100 for x, used in rows]
+    assert result["r"].to_pylist() == exact
+    assert "in memory" not in log
+
+
+@pytest.mark.parametrize(
+    ("formula", "expected"),
+    [
+        ("starts_with(t, p)", [True, False, False, False]),
+        ("ends_with(t, p)", [False, True, False, False]),
+        ("not contains(t, p)", [False, False, True, True]),
+        ("left(t, length(p))", ["Ab", "x", None, None]),
+        ("right(t, n)", ["", "xy.", None, None]),
+        ("substring(t, n + 2, 1)", ["b", "", None, None]),
+        ("replace(t, p, '-')", ["Abc", "xy-", None, None]),
+        ("hour(at) * 60 + minute(at)", [479, 1230, None, 0]),
+        ("round(1 - 1 / x, 1)", [1.0, 0.7, None, -math.inf]),
+    ],
+)
+def test_functions_take_columns(is_streamed, formula, expected):
+    table = source(
+        t=["Abc", "xy.", None, "z"],
+        p=["aB", ".", "a", None],
+        n=[0, 5, 1, None],
+        x=[math.inf, 3, None, 0],
+        at=["07:59:59", "8:30 PM", None, "00:00"],
+    )
+    assert outcome(table.add_column("r", formula))[0]["r"].to_pylist() == expected
+
+
+@pytest.mark.parametrize(
+    ("name", "last", "warns"),
+    [("length (mm:ss)", "5:10", True), ("t", "1:02:10", True), ("worked (hh:mm)", "5:10", False)],
+)
+def test_likely_minutes_and_seconds_are_reported(name, last, warns):
+    Path("in.csv").write_text(f"id,{name}\n1,4:30\n2,{last}\n")
+    typed = Flow().read_table("in.csv", types={name: "duration"})
+    for node in (typed, Flow().read_table("in.csv").add_column("r", f"hours(`{name}`)")):
+        assert ("count as hours and minutes" in outcome(node)[1]) == warns
+
+
+@pytest.mark.parametrize("fraction", [0.0, 0.25])
+def test_epoch_times_do_not_depend_on_other_rows(fraction):
+    step = DatesAndTexts(column="t", action="read", order="seconds")
+    times = step.apply(pd.DataFrame({"t": [253402214400, -1 - fraction, None]}))[0]["t"]
+    assert times.dtype == "datetime64[us]"
+    assert times[0] == pd.Timestamp("9999-12-31")
+    assert times[1].timestamp() == -1 - fraction
+
+
+def test_a_list_of_codes_beside_shorter_ones_is_reported():
+    Path("in.csv").write_text('zone,prefixes\na,"441,442,443"\nb,49\n')
+    assert "may hold lists" in outcome(Flow().read_table("in.csv"))[1]

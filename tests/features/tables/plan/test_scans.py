@@ -224,11 +224,16 @@ def test_partitions_are_scanned_with_their_columns(tmp_path, keys):
     assert is_scanned(tmp_path, file_column="file")
 
 
-def test_a_filter_skips_partitions(tmp_path):
-    parquet.write_to_dataset(pa.table({"v": [1, 2, 3], "region": [*"NSW"]}), tmp_path, ["region"])
+@pytest.mark.parametrize(
+    "condition", ['region = "S"', "month(day) = 2", "weekday(day) = 4", "day in ('2024-02-01')"]
+)
+def test_a_filter_skips_partitions(tmp_path, condition):
+    days = [f"2024-0{month}-01" for month in "123"]
+    rows = pa.table({"v": [1, 2, 3], "region": [*"NSW"], "day": days})
+    parquet.write_to_dataset(rows, tmp_path, ["region", "day"])
     paths = local_files(str(tmp_path), Options().guard)
     table = plan_source(str(tmp_path), paths, "parquet", Options(), Work(TableSettings()))
-    query = lowering.lower(FilterRows(mode="expression", expression='region = "S"'), [table.query])
+    query = lowering.lower(FilterRows(mode="expression", expression=condition), [table.query])
     content = paths[2].read_bytes()
     paths[2].write_bytes(content[:4] + bytes(40) + content[44:])  # the rows, but not the footer
     frame = lowering.collect(query, run).frame

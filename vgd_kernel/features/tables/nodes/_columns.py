@@ -41,6 +41,7 @@ DOUBTFUL_YEARS = (*range(1969, 1980), *range(2030, 2069))
 """With two digits, these may as well be due dates a century later, or births a century earlier."""
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
+_MINUTES_NAME = re.compile(r"(?i)(?<![a-z:])(?:mm?.?ss|min|mins|minutes|secs?|pace|lap)(?![a-z])")
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
@@ -549,7 +550,22 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     if lost:
         one, many = f"is not a {noun}; it counts", f"are not {noun}s; they count"
         table.warn(f'Column "{name}": {places} {one if lost == 1 else many} as empty.')
+    if noun == "duration" and (caveat := minutes_caveat(name, column)):
+        table.warn(f'Column "{name}" {caveat}.')
     return code
+
+
+def minutes_caveat(name: str, texts: pd.Series[Any]) -> str:
+    """Return a caveat if the name, or 59:30 beside 1:02:10, suggests minutes and seconds."""
+    share = functions()["matching_share"]
+    if not share(texts, r"-?\d+:\d\d"):
+        return ""
+    if not (_MINUTES_NAME.search(name) or share(texts, r"-?\d+:\d\d:[0.]*[1-9][\d.]*")):
+        return ""
+    return (
+        "has values such as 4:30, which count as hours and minutes. For minutes and seconds, read "
+        'it as text, and use duration(concat("0:", …)) on them'
+    )
 
 
 def cells(column: pd.Series[Any], mask: Any, after_row: str = "") -> str:

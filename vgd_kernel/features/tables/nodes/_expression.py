@@ -39,7 +39,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._quotients import ROUNDINGS, rounded_quotient
+from vgd_kernel.features.tables.nodes._quotients import ROUNDINGS, float_quotient, rounded_quotient
 from vgd_kernel.features.tables.nodes._table import literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
@@ -107,9 +107,7 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
     if _is_operator(syntax, "and"):
         _warn_of_cut_days(scope, syntax.parts)
     if syntax.form == "call":
-        value = call(scope, syntax.value, parts, syntax.span)
-        if value.is_decimal and syntax.value in ROUNDINGS:
-            value = rounded_quotient(scope, syntax, partial(value_of, scope)) or value
+        value = _call(scope, syntax, parts)
     elif _is_operator(syntax, "between", "beyond"):
         value = _range_test(scope, syntax, parts)
     else:
@@ -118,6 +116,19 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
+
+
+def _call(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
+    def math(left: Value, sign: str, right: Value) -> Value:
+        return operate(scope, sign, [left, right], syntax.span)
+
+    value = call(scope, syntax.value, parts, syntax.span)
+    if syntax.value not in ROUNDINGS:
+        return value
+    if value.is_decimal:
+        return rounded_quotient(scope, syntax, partial(value_of, scope)) or value
+    number = float_quotient(scope, syntax.parts[0], partial(value_of, scope), math)
+    return call(scope, syntax.value, [number, *parts[1:]], syntax.span) if number else value
 
 
 def _operands(scope: Scope, syntax: Syntax) -> list[Value]:
@@ -320,11 +331,11 @@ def _warn_of_joined_times(scope: Scope, left: Value, right: Value) -> None:
         and left.kind == right.kind == "text"
         and (right.column or _is_typed_time(left, right))
     ):
+        pattern = f"[0-9]+:[0-5][0-9]|{_ISO_DAY}"
         scope.table.warn_if(
-            " & ".join(
-                _starts_like(scope, x, "[0-9]+:[0-5][0-9]") for x in (left, right) if x.column
-            ),
-            f'Column "{left.column}" is text, so + joins its times. To add them, use duration(…).',
+            " & ".join(_starts_like(scope, x, pattern) for x in (left, right) if x.column),
+            f'Column "{left.column}" is text, so + joins its times. To add them, use duration(…) '
+            "and date(…).",
         )
 
 

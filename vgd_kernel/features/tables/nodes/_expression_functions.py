@@ -12,6 +12,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     has_lists,
     has_mixed_codes,
+    looks_like_durations,
     warn_of_merging,
     warn_of_rounding,
     warn_of_unsure_zone,
@@ -44,6 +45,9 @@ _KINDS: dict[str, Kind] = {
     "duration": "duration",
 }
 _COUNTS = ("count", "digits", "start")
+_BY_ROW = ("contains", "ends_with", "left", "replace", "right", "starts_with", "substring")
+"""Text functions whose further arguments may differ from row to row."""
+
 _GROWING = ("abs", "round", "round_even", "running_sum", "sum")
 """Functions whose integer results can overflow."""
 
@@ -125,7 +129,19 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         if name in ("if", "coalesce", "min", "max") and value.kind == "number":
             scope.note_decimal_form(value, arguments, lambda exact: write(scope, exact))
         return value
+    if name in _BY_ROW and any(each.constant is UNDEFINED for each in arguments[1:]):
+        return _by_row(scope, name, arguments)
     return _from_template(scope, name, function.code, arguments)
+
+
+def _by_row(scope: Scope, name: str, arguments: Sequence[Value]) -> Value:
+    function = FUNCTIONS[name]
+    columns = (
+        scope.series(scope.to("number" if role in _COUNTS else "text", value)).code
+        for role, value in zip(function.parameters, arguments, strict=True)
+    )
+    scope.may_be_na = True
+    return Value(f'text_by_row("{name}", {", ".join(columns)})', function.kind)
 
 
 def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[Value]) -> Value:
@@ -146,7 +162,7 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             template = "decimal_abs({0})" if name == "abs" else template
         elif name == "length" and first.column and has_lists(scope.table, first.column):
             first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
-        elif name == "hour" and scope.is_clock(first):
+        elif name in ("hour", "minute") and _is_time_of_day(scope, first):
             first = Value(f"(pd.Timestamp(0) + {scope.to('duration', first).code})", "date")
         elif name == "rank" and first.is_decimal:
             first = Value(scope.decimals(first), "number")
@@ -177,6 +193,13 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
+
+
+def _is_time_of_day(scope: Scope, value: Value) -> bool:
+    """Return whether a value holds times of day; files such as CSV have them as text."""
+    return scope.is_clock(value) or (
+        value.column is not None and looks_like_durations(scope.table, value.column)
+    )
 
 
 def _lacks_values(scope: Scope, code: str, least: int = 1) -> bool:
@@ -213,9 +236,8 @@ def _fixed(scope: Scope, role: str, value: Value) -> str:
             raise scope.wrong(f"Invalid {role} argument", advice, value.span)
         return str(fixed)
     if fixed is UNDEFINED or fixed is None:
-        raise scope.wrong(
-            f"The {role} argument is not a string literal", "Put it in quotes.", value.span
-        )
+        advice = "Put it in quotes. To match a column, use starts_with, ends_with or contains."
+        raise scope.wrong(f"The {role} argument is not a string literal", advice, value.span)
     return literal(str(fixed).lower() if role in ("beginning", "ending") else str(fixed))
 
 
@@ -516,6 +538,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
 "The day of the week: 1 (Monday) to 7 (Sunday)."
 ), "number", "keep_integers({0}.dt.day_of_week + 1)"),
     _F("hour(date)", "The hour, 0 to 23.", "number", "keep_integers({0}.dt.hour)"),
+    _F("minute(date)", "The minute, 0 to 59.", "number", "keep_integers({0}.dt.minute)"),
     _F("week(date)", "The ISO week, 1 to 53.", "number",
        "keep_integers({0}.dt.isocalendar().week)"),
     _F("iso_year(date)", "The year that the ISO week belongs to.", "number",

@@ -1,11 +1,13 @@
-"""Rounds decimal formulas with divisions exactly, by dividing last: ``round(p * (1 / 12), 2)``."""
+"""Rounds formulas with divisions exactly, by dividing last: ``round(p * (1 / 12), 2)``."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
+from functools import partial
 
 from vgd_kernel.features.tables.nodes._expression_parser import Syntax
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._integers import operand
 
 ROUNDINGS = {"round": "HALF_UP", "round_even": "HALF_EVEN", "floor": "FLOOR", "ceil": "CEILING"}
 
@@ -14,34 +16,75 @@ _MAX_OPERATORS = 24
 """Each sum repeats the denominators. In a longer formula, the quotients stay floats."""
 
 
-def rounded_quotient(
-    scope: Scope, call: Syntax, value_of: Callable[[Syntax], Value]
-) -> Value | None:
-    """Return the result of one of the `ROUNDINGS`; None if its argument has no division."""
+Compile = Callable[[Syntax], Value]
+Calculate = Callable[[Value, str, Value], Value]
 
-    def times(left: Value, right: Value) -> Value:
-        if left is _ONE or right is _ONE:
-            return right if left is _ONE else left
-        return scope.decimal_math(left, "*", right)
 
-    def fraction(syntax: Syntax) -> tuple[Value, Value]:
-        if "/" not in _signs(syntax) or any(value_of(x).kind != "number" for x in syntax.parts):
-            return value_of(syntax), _ONE
-        (a, b), (c, d) = map(fraction, syntax.parts)
-        if syntax.value == "*":
-            return times(a, c), times(b, d)
-        if syntax.value == "/":
-            return times(a, d), times(b, c)
-        return scope.decimal_math(times(a, d), syntax.value, times(c, b)), times(b, d)
-
+def rounded_quotient(scope: Scope, call: Syntax, value_of: Compile) -> Value | None:
+    """Return one of the `ROUNDINGS` of decimals; None if its argument has no division."""
     number, *digits = call.parts
     if "/" not in (signs := _signs(number)) or len(signs) > _MAX_OPERATORS:
         return None
-    sides = ", ".join(scope.padded(scope.decimals(side)) for side in fraction(number))
+    fraction = _fraction(value_of, scope.decimal_math, number)
+    sides = ", ".join(scope.padded(scope.decimals(side)) for side in fraction)
     places = value_of(digits[0]).constant if digits else 0
     is_used = " & ".join(scope.conditions) or "True"
     code = f'round_quotient({sides}, {places}, "{ROUNDINGS[call.value]}", {is_used})'
     return Value(code, "number", is_decimal=True)
+
+
+def float_quotient(
+    scope: Scope, number: Syntax, value_of: Compile, math: Calculate
+) -> Value | None:
+    """Return floats as one quotient, if a difference would magnify the error of an inner one."""
+
+    def calculate(left: Value, sign: str, right: Value) -> Value:
+        is_whole = operand(scope, left).is_whole  # and so might overflow
+        return math(math(left, "*", constant(1.0)) if is_whole else left, sign, right)
+
+    if not _subtracts_quotient(number) or len(_signs(number)) > _MAX_OPERATORS:
+        return None
+    numerator, denominator = _fraction(value_of, calculate, number)
+    if denominator is _ONE or denominator.constant == 0:
+        return None
+    quotient = scope.series(scope.to("number", math(numerator, "/", denominator)))
+    as_written = scope.series(value_of(number))  # for infinite values
+    return Value(f"{quotient.within()}.fillna({as_written.code})", "number")
+
+
+def _fraction(value_of: Compile, calculate: Calculate, syntax: Syntax) -> tuple[Value, Value]:
+    """Return the numerator and the denominator of a formula."""
+
+    def times(left: Value, right: Value) -> Value:
+        if left is _ONE or right is _ONE:
+            return right if left is _ONE else left
+        return calculate(left, "*", right)
+
+    if "/" not in _signs(syntax) or any(value_of(x).kind != "number" for x in syntax.parts):
+        return value_of(syntax), _ONE
+    (a, b), (c, d) = map(partial(_fraction, value_of, calculate), syntax.parts)
+    if syntax.value == "*":
+        return times(a, c), times(b, d)
+    if syntax.value == "/":
+        return times(a, d), times(b, c)
+    return calculate(times(a, d), syntax.value, times(c, b)), times(b, d)
+
+
+def _subtracts_quotient(syntax: Syntax) -> bool:
+    """Return whether a difference has a quotient other than a percentage, which is exact."""
+
+    def is_endless(part: Syntax) -> bool:
+        if not _signs(part):
+            return False
+        return (part.value == "/" and part.parts[1].value != 100) or any(
+            map(is_endless, part.parts)
+        )
+
+    if not _signs(syntax):
+        return False
+    return (
+        is_endless(syntax) if syntax.value == "-" else any(map(_subtracts_quotient, syntax.parts))
+    )
 
 
 def _signs(syntax: Syntax) -> list[str]:

@@ -42,7 +42,7 @@ class AddColumn(TableStep):
       `running_sum`, `rank` (largest first), `previous`, `row_number`
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,
       `replace`, `contains`, `starts_with`, `ends_with`, `matches`, `text`
-    - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `today`, `week`,
+    - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `minute`, `today`, `week`,
       `iso_year`, `add_months`, and `date` of text or of year, month and day
     - **Flow parameters**: `env`; for example, `price * env("RATE")`
     - **Durations**: `duration`, `hours`; for example, `hours(worked) * rate` or `worked > "8:00"`

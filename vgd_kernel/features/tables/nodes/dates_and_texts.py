@@ -334,8 +334,7 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
         return f"pd.to_datetime({table.column(name)})"
     if unit := _UNITS.get(order):
         source = f'pd.to_numeric({table.column(name)}, errors="coerce")'
-        step = "ms" if order == "excel" else "us"  # finer digits of a float are binary noise
-        code = f'pd.to_datetime({source}, {unit}, errors="coerce").dt.round("{step}")'
+        code = f"epoch_times({source}, {unit})"
         table.warn_if(
             f"{source}.abs() > {_FAR_NUMBERS[order]}",
             f'Column "{name}" gives dates more than 1,000 years away, so its numbers may have '

@@ -534,7 +534,7 @@ def _renames(
 
 def _warn_of_empty_keys(table: Table, which: str, frame: pd.DataFrame, names: list[str]) -> None:
     """Warn of rows with an empty key."""
-    if not any(frame[name].hasnans for name in names):
+    if not (names := [name for name in names if frame[name].hasnans]):
         return
     keys = frame[names]
     rows = counted(len(keys) - len(keys.dropna()), "row")

@@ -14,7 +14,11 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from vgd_kernel.features.tables.nodes._columns import DOUBTFUL_YEARS, TWO_DIGIT_YEARS
+from vgd_kernel.features.tables.nodes._columns import (
+    DOUBTFUL_YEARS,
+    TWO_DIGIT_YEARS,
+    minutes_caveat,
+)
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, text_of
 from vgd_kernel.features.tables.nodes._formats.dates import (
     GUESSED_ZONE,
@@ -350,7 +354,7 @@ def _ambiguity_caveat(texts: Any, rule: Rule, options: Options) -> str:
         if count(matches(texts, _IP_ADDRESS)) == count(matches(texts, r"\d")):
             return "was read as numbers, but may hold IP addresses. Set its type to text or number"
     elif rule.kind == "number" and rule.thousands == "," and not options.decimal:
-        if count(matches(texts, r"^\s*\d{3}(,\d{3})*\s*$")) == count(matches(texts, r"\d")):
+        if count(matches(texts, r"^\s*(\d+|\d{3}(,\d{3})+)\s*$")) == count(matches(texts, r"\d")):
             return (
                 'was read as numbers, so "101,102" would be 101102, but it may hold lists. Set the '
                 "column type to text or number"
@@ -658,8 +662,8 @@ def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
                 "text or number"
             )
     elif kind == "duration":
-        values = pa.chunked_array([pa.array(read_durations(texts.to_pandas()))])
-        rule = Rule("duration")
+        values = pa.chunked_array([pa.array(read_durations(cells := texts.to_pandas()))])
+        rule = Rule("duration", caveat=minutes_caveat(column.name, cells))
     elif kind == "date":
         values, rule = read_dates(
             texts, options.date_order, is_forced=is_forced, is_local=forced == "day"

@@ -93,6 +93,27 @@ def spell_cells(values: Any) -> Any:
     return texts
 
 
+def text_by_row(name: str, *columns: Any) -> Any:
+    """Apply a text function of formulas to columns; pandas' methods take only constants."""
+
+    def whole(number: float) -> int:
+        return int(min(max(number, 0), 2**31))
+
+    tests = {"contains": str.__contains__, "starts_with": str.startswith, "ends_with": str.endswith}
+    changes = {
+        "left": lambda text, count: text[: whole(count)],
+        "right": lambda text, count: text[max(0, len(text) - whole(count)) :],
+        "substring": lambda text, start, count: text[whole(start - 1) : whole(start - 1 + count)],
+        "replace": lambda text, old, new: text.replace(old, new) if old else text,
+    }
+    function: Any = tests.get(name) or changes[name]
+    if name in tests:
+        columns = tuple(as_strings(each).str.lower() for each in columns)
+    rows = zip(*(each.to_numpy(object, na_value=None) for each in columns), strict=True)
+    cells = pd.Series([None if None in x else function(*x) for x in rows], columns[0].index, object)
+    return cells.astype(bool) if name in tests else as_strings(cells)
+
+
 def plain_keys(data: Any) -> Any:
     """Return a column or table with lists, structs and Arrow's UUIDs as text, for grouping."""
     if isinstance(data, pd.DataFrame):
@@ -180,5 +201,6 @@ __all__ = (
     "spell_cells",
     "split_fields",
     "split_rows",
+    "text_by_row",
     "text_is_object",
 )

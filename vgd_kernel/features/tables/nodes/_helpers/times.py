@@ -68,6 +68,19 @@ def as_timestamps(days: Any) -> Any:
     return pd.Series(times, days.index, name=days.name)
 
 
+def epoch_times(numbers: Any, unit: Any, origin: Any = "unix") -> Any:
+    """Convert numbers to times. For floats, pandas would choose the precision by the values."""
+    if numbers.dtype.kind in "iu":
+        return pd.to_datetime(numbers, unit=unit, origin=origin, errors="coerce")
+    fraction, whole = np.modf(numbers.to_numpy("float64", na_value=np.nan))
+    size = pd.Timedelta(1, unit) // pd.Timedelta(1, "us")
+    is_valid = abs(whole) < 9e18 / size
+    rest = np.round(fraction * size, -3 if unit == "D" else 0)  # finer digits are binary noise
+    whole, rest = (np.where(is_valid, each, 0).astype("int64") for each in (whole, rest))
+    start = np.datetime64(0 if origin == "unix" else origin, "us")
+    return pd.Series(start + (whole * size + rest).astype("m8[us]"), numbers.index).where(is_valid)
+
+
 def count_unread(texts: Any, format: str) -> int:
     """Return how many strings with digits do not have a date format."""
     dates = pd.to_datetime(texts, format=format, errors="coerce", utc=True)
@@ -208,6 +221,7 @@ __all__ = (
     "as_timestamps",
     "count_unread",
     "day_spans",
+    "epoch_times",
     "expect_format",
     "fill_periods",
     "in_zone",

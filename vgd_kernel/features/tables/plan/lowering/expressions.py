@@ -111,9 +111,7 @@ class Translator:
         if code not in self._terms:
             value = self.value(node)
             term = self._native(node, value) if _uses_table(node) else Term(value)
-            if term is None or (
-                term.source is not None and term.dtype.kind == "f" and not term.formula
-            ):
+            if term is None or _is_compound_float(term):
                 term = self._staged(term or self._in_batches(node, value))
             self._terms[code] = term
         return self._terms[code]
@@ -476,6 +474,13 @@ def _are_comparable(*columns: Any) -> bool:
     if any(each.dtype in ("float64", "Float64") for each in columns):
         return any(each and each[0] <= 15 for each in digits)
     return all(digits) and any(map(is_arrow_decimal, columns))
+
+
+def _is_compound_float(term: Term) -> bool:
+    """Return whether a term is worth a hidden column, by which no filter can skip partitions."""
+    if term.source is None or term.dtype.kind != "f" or term.formula:
+        return False
+    return len(term.source.meta.root_names()) > 1
 
 
 def _is_numeral(node: ast.expr) -> TypeGuard[ast.Call]:

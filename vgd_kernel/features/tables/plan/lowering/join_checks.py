@@ -45,16 +45,18 @@ class JoinChecks:
         """Return the check of the first or second table, unless its dtypes rule empty keys out."""
         if all(isinstance(x, np.dtype) and x.kind in "iub" for x in probe[self.names].dtypes):
             return []
-        count = pl.any_horizontal(cells(probe, name).is_null() for name in self.names).sum()
+        gaps = [cells(probe, name).is_null().alias(str(at)) for at, name in enumerate(self.names)]
+        counts = [*(each.sum() for each in gaps), pl.any_horizontal(gaps).sum().alias("rows")]
 
         def judge(evidence: Evidence) -> list[str]:
             rows = evidence.counts["rows"]
-            seen = f"{quoted(self.names)} is empty in {counted(rows, 'row')} of the {which} table"
+            names = [name for at, name in enumerate(self.names) if evidence.counts[str(at)]]
+            seen = f"{quoted(names)} is empty in {counted(rows, 'row')} of the {which} table"
             return [f"{seen}. Empty keys never match."] if rows else []
 
         return [
             Check(
-                lambda table, _: table.select(rows=count),
+                lambda table, _: table.select(counts),
                 judge,
                 rank=-2 if which == "first" else -1,
             )

@@ -65,6 +65,10 @@ def _as_type(column: Term, dtype: Term) -> pl.Expr | None:
 
 def _isin(column: Term, items: Term) -> pl.Expr | None:
     kind, values = column.type, items.value
+    is_local = isinstance(kind, pl.Datetime) and not kind.time_zone
+    if is_local and values and all(isinstance(x, pd.Timestamp) and not x.tz for x in values):
+        equals = (compare(operator_of("=="), column, Term(each), True).exact for each in values)
+        return pl.any_horizontal(equals)
     if kind.is_temporal() or any(pd.isna(each) for each in values):
         return None
     if kind.is_numeric():
@@ -222,7 +226,7 @@ IN_BATCHES = frozenset(
     add_days add_months compare_exactly decimal_math float_divmod key_text number_text round_decimal
     day_spans decimal_remainder is_among make_dates padded_decimals period_start spell_cells
     as_decimals as_timestamps compare_clock decimal_abs decimal_floats number_units
-    round_down round_quotient round_up
+    round_down round_quotient round_up text_by_row
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """Row-wise methods and helpers that polars lacks or does differently: pandas runs each batch."""
