@@ -1053,10 +1053,21 @@ def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
     assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)
 
 
-def test_a_proration_of_floats_is_rounded_like_its_exact_value(is_streamed):
+@pytest.mark.parametrize(
+    "formula",
+    [
+        "fee * (1 - used / days)",
+        "fee * max(0, 1 - used / days)",
+        "(days - used) / 9 * net / 10 * 3",
+    ],
+)
+def test_a_proration_is_rounded_like_its_exact_value(is_streamed, formula):
     rows = [(cents, used) for cents in range(5, 6000, 10) for used in range(31)]
-    table = source(fee=[x / 100 for x, _ in rows], used=[x for _, x in rows], days=[30] * len(rows))
-    result, log = outcome(table.add_column("r", "round(fee * (1 - used / days), 2)"))
+    net = [Decimal(cents) / 100 for cents, _ in rows]
+    table = source(
+        net=net, fee=[*map(float, net)], used=[x for _, x in rows], days=[30] * len(rows)
+    )
+    result, log = outcome(table.add_column("r", f"round({formula}, 2)"))
     exact = [math.floor(x * (1 - Fraction(used, 30)) + Fraction(1, 2)) / 100 for x, used in rows]
     assert result["r"].to_pylist() == exact
     assert "in memory" not in log

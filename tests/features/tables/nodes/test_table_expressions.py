@@ -48,7 +48,7 @@ def test_dates_may_be_written_as_in_sql():
         ("n > 1 & paid", "&", 'Use "and"'),
         ("avg(n)", "avg", "Did you mean mean"),
         ("round()", "round()", "round(number, digits=0)"),
-        ("left(city, n)", "n", "an integer"),
+        ("previous(city, n)", "n", "an integer"),
         ("2 * city", "city", '"Bonn" in row 1'),
         ("day > '01/02/2024'", "'01/02/2024'", "2024-01-31"),
         ("paid and n", "n", "true or false"),

@@ -86,8 +86,8 @@ ExpressionText = Annotated[Text, AfterValidator(_well_formed)]
 """The type of a formula field; syntax errors are reported before the flow starts."""
 
 
-def value_of(scope: Scope, syntax: Syntax) -> Value:
-    """Compile an expression.
+def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value:
+    """Compile an expression; with ``is_rounded``, its last digit may decide a tie.
 
     Raises:
         FieldError: It does not fit the table. The error has the position.
@@ -98,7 +98,7 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
         return scope.column(syntax.value, syntax.span)
     if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
         return value_of(scope, opposite)
-    parts = _operands(scope, syntax)
+    parts = _operands(scope, syntax, is_rounded=is_rounded or syntax.value in ROUNDINGS)
     for at, part in enumerate(syntax.parts if _is_operator(syntax, "and", "or", "not") else ()):
         if part.form == "call" and part.value == "previous":
             parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
@@ -107,38 +107,40 @@ def value_of(scope: Scope, syntax: Syntax) -> Value:
     if _is_operator(syntax, "and"):
         _warn_of_cut_days(scope, syntax.parts)
     if syntax.form == "call":
-        value = _call(scope, syntax, parts)
+        value = call(scope, syntax.value, parts, syntax.span)
+        if value.is_decimal and syntax.value in ROUNDINGS:
+            value = rounded_quotient(scope, syntax, partial(value_of, scope)) or value
     elif _is_operator(syntax, "between", "beyond"):
         value = _range_test(scope, syntax, parts)
     else:
         value = operate(scope, syntax.value, parts, syntax.span)
+        if is_rounded and syntax.value == "-":
+            value = _precise_difference(scope, syntax, value)
     if len(value.code) > _MAX_CODE_LENGTH or re.match(r"(\w*\(){150}", value.code):
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
 
 
-def _call(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
+def _precise_difference(scope: Scope, syntax: Syntax, value: Value) -> Value:
     def math(left: Value, sign: str, right: Value) -> Value:
         return operate(scope, sign, [left, right], syntax.span)
 
-    value = call(scope, syntax.value, parts, syntax.span)
-    if syntax.value not in ROUNDINGS:
+    if value.kind != "number" or value.is_decimal or value.is_single:
         return value
-    if value.is_decimal:
-        return rounded_quotient(scope, syntax, partial(value_of, scope)) or value
-    number = float_quotient(scope, syntax.parts[0], partial(value_of, scope), math)
-    return call(scope, syntax.value, [number, *parts[1:]], syntax.span) if number else value
+    quotient = float_quotient(scope, syntax, partial(value_of, scope), math)
+    # the quotient of infinite values is empty
+    return Value(f"{quotient}.fillna({value.code})", "number") if quotient else value
 
 
-def _operands(scope: Scope, syntax: Syntax) -> list[Value]:
+def _operands(scope: Scope, syntax: Syntax, *, is_rounded: bool) -> list[Value]:
     """Compile the parts of an expression; the branches of an ``if`` get to know its condition."""
     if (syntax.form, syntax.value, len(syntax.parts)) != ("call", "if", 3):
-        return [value_of(scope, part) for part in syntax.parts]
+        return [value_of(scope, part, is_rounded=is_rounded) for part in syntax.parts]
     parts = [value_of(scope, syntax.parts[0])]
     for sign, branch in zip(("", "~"), syntax.parts[1:], strict=True):
         scope.conditions.append(sign + condition(scope, parts[0]).within())
-        parts.append(value_of(scope, branch))
+        parts.append(value_of(scope, branch, is_rounded=is_rounded))
         scope.conditions.pop()
     return parts
 

@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.nodes._integers import operand
 ROUNDINGS = {"round": "HALF_UP", "round_even": "HALF_EVEN", "floor": "FLOOR", "ceil": "CEILING"}
 
 _ONE = constant(1)
-_MAX_OPERATORS = 24
+_MAX_OPERATORS, _MAX_FLOAT_OPERATORS = 24, 6
 """Each sum repeats the denominators. In a longer formula, the quotients stay floats."""
 
 
@@ -33,23 +33,20 @@ def rounded_quotient(scope: Scope, call: Syntax, value_of: Compile) -> Value | N
     return Value(code, "number", is_decimal=True)
 
 
-def float_quotient(
-    scope: Scope, number: Syntax, value_of: Compile, math: Calculate
-) -> Value | None:
-    """Return floats as one quotient, if a difference would magnify the error of an inner one."""
+def float_quotient(scope: Scope, number: Syntax, value_of: Compile, math: Calculate) -> str | None:
+    """Return a difference of floats as one quotient; ``1 - 29 / 30`` would lose a digit."""
 
     def calculate(left: Value, sign: str, right: Value) -> Value:
+        left, right = scope.to("number", left), scope.to("number", right)
         is_whole = operand(scope, left).is_whole  # and so might overflow
         return math(math(left, "*", constant(1.0)) if is_whole else left, sign, right)
 
-    if not _subtracts_quotient(number) or len(_signs(number)) > _MAX_OPERATORS:
+    if not _has_quotient(number) or len(_signs(number)) > _MAX_FLOAT_OPERATORS:
         return None
     numerator, denominator = _fraction(value_of, calculate, number)
     if denominator is _ONE or denominator.constant == 0:
         return None
-    quotient = scope.series(scope.to("number", math(numerator, "/", denominator)))
-    as_written = scope.series(value_of(number))  # for infinite values
-    return Value(f"{quotient.within()}.fillna({as_written.code})", "number")
+    return scope.series(math(numerator, "/", denominator)).within()
 
 
 def _fraction(value_of: Compile, calculate: Calculate, syntax: Syntax) -> tuple[Value, Value]:
@@ -70,21 +67,12 @@ def _fraction(value_of: Compile, calculate: Calculate, syntax: Syntax) -> tuple[
     return calculate(times(a, d), syntax.value, times(c, b)), times(b, d)
 
 
-def _subtracts_quotient(syntax: Syntax) -> bool:
-    """Return whether a difference has a quotient other than a percentage, which is exact."""
-
-    def is_endless(part: Syntax) -> bool:
-        if not _signs(part):
-            return False
-        return (part.value == "/" and part.parts[1].value != 100) or any(
-            map(is_endless, part.parts)
-        )
-
+def _has_quotient(syntax: Syntax) -> bool:
+    """Return whether a formula has a quotient other than a percentage, which is exact."""
     if not _signs(syntax):
         return False
-    return (
-        is_endless(syntax) if syntax.value == "-" else any(map(_subtracts_quotient, syntax.parts))
-    )
+    is_quotient = syntax.value == "/" and syntax.parts[1].value != 100
+    return is_quotient or any(map(_has_quotient, syntax.parts))
 
 
 def _signs(syntax: Syntax) -> list[str]:

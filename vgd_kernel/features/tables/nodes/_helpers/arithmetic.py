@@ -159,12 +159,13 @@ def decimal_math(left: Any, sign: str, right: Any) -> Any:
     pairs = zip(decimal_objects(left), decimal_objects(right), strict=True)
     with decimal.localcontext(decimal.Context(100, traps=[])):  # 0 times infinity is empty
         cells = [None if a is None or b is None else apply_operator(a, sign, b) for a, b in pairs]
-    # a float such as 86 / 60 has only 15 reliable digits, and so has its product
-    short = decimal.Context(15, traps=[])
+    # a float such as 86 / 60 has only 15 reliable digits, so the rest of a round product is noise
+    plain, short, full = (decimal.Context(digits, traps=[]) for digits in (13, 15, 17))
     for side in (side for side in (left, right) if sign == "*" and side.dtype.kind == "f"):
         for at, factor in enumerate(decimal_objects(side)):
             if (product := cells[at]) is not None and short.plus(factor) != factor:
-                cells[at] = short.plus(product)
+                is_noise = plain.plus(product) == short.plus(product)
+                cells[at] = (short if is_noise else full).plus(product)
     cells = [None if isinstance(x, decimal.Decimal) and x.is_nan() else x for x in cells]
     return pd.Series(cells, index=left.index, dtype=object)
 
