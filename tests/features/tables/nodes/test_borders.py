@@ -21,6 +21,7 @@ from vgd_kernel.features.tables.nodes._formats.partition_writing import write_pa
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
@@ -1121,3 +1122,74 @@ def test_epoch_times_do_not_depend_on_other_rows(fraction):
 def test_a_list_of_codes_beside_shorter_ones_is_reported():
     Path("in.csv").write_text('zone,prefixes\na,"441,442,443"\nb,49\n')
     assert "may hold lists" in outcome(Flow().read_table("in.csv"))[1]
+
+
+@pytest.mark.parametrize(
+    "formula", ["net * 19 / 100", "x * 0.19", "net * 0.19", "net * (n / 200)", "net * 6 * n / 1200"]
+)
+def test_decimal_rounds_to_an_exact_type(is_streamed, formula):
+    table = source(
+        net=[Decimal("1200.00"), Decimal("-10.50"), None], x=[1200, -10.5, None], n=[38] * 3
+    )
+    result, log = outcome(table.add_column("r", f"decimal({formula}, 2)"))
+    assert result["r"].type == pa.decimal128(38, 2)
+    assert result["r"].to_pylist() == [228, -2, None]
+    assert not log
+
+
+@pytest.mark.parametrize("days", [0.5, 1.0, 1.5])
+def test_fractional_days_across_a_clock_change_are_reported(is_streamed, days):
+    table = source(at=[pd.Timestamp("2024-10-27", tz="Europe/London"), None], n=[days, 0.5])
+    log = outcome(table.add_column("r", "at + n"))[1]
+    assert ("Across a clock change" in log) == (days == 1.5)
+    assert "in memory" not in log
+
+
+@pytest.mark.parametrize("text", ["2024-01-31 {}:00:00", "31.01.2024 {}:00", "2024-01-31T{}:00Z"])
+def test_the_end_of_a_day_is_the_next_midnight(is_streamed, text):
+    cells = [text.format(hour) for hour in (23, 24)]
+    Path("in.csv").write_text("n,at\n" + "".join(f"1,{cell}\n" for cell in cells))
+    for node in (Flow().read_table("in.csv"), source(at=cells).dates_and_text("at", action="read")):
+        first, last = outcome(node)[0]["at"].to_pylist()
+        assert (last - first, last.day) == (datetime.timedelta(hours=1), 1)
+
+
+def test_times_in_a_sheet_may_end_at_24_and_name_columns():
+    book = openpyxl.Workbook()
+    for row in (["at", 0.5, 1], [0.75, 1.5, 2.5], [1, 3.5, 4.5]):
+        book.active.append(row)
+    for cell in ("B1", "C1", "A2", "A3"):
+        book.active[cell].number_format = "hh:mm"
+    book.save("in.xlsx")
+    assert read_table("in.xlsx", Options()).frame.to_dict("list") == {
+        "at": ["18:00:00", "24:00:00"],
+        "12:00:00": [1.5, 3.5],
+        "24:00:00": [2.5, 4.5],
+    }
+
+
+def test_different_units_of_files_and_sheets_are_reported(is_streamed):
+    book = openpyxl.Workbook()
+    for unit in ("kWh", "MWh"):
+        Path(f"{unit}.csv").write_text(f"meter,used\n,{unit}\nA,1.5\nB,2.5\n")
+        sheet = book.create_sheet(unit)
+        sheet.append(["meter", "used"])
+        sheet.append(["A", 1.5])
+        sheet["B2"].number_format = f'0.0 "{unit}"'
+    book.save("in.xlsx")
+    for node in (Flow().read_table("*.csv"), Flow().read_table("in.xlsx", sheet="*")):
+        assert "but only its numbers were read" in outcome(node)[1]
+
+
+def test_an_as_of_join_reports_repeated_keys():
+    rates = pd.DataFrame({"k": [1, 1], "rate": [3, 4]})
+    flow = Flow()
+    left, right = map(flow.notebook_variable, (pd.DataFrame({"k": [2]}), rates))
+    assert "only one of them" in outcome(left.join_tables(right, how="asof", on=["k"]))[1]
+
+
+def test_a_report_shows_all_digits_of_decimals():
+    cells = {"rate": [Decimal("0.285120001"), Decimal(1)], "factor": [1.02264, 1.02199]}
+    (tile,) = tiles_of(from_arrow(pa.table(cells)), "", rows=9, decimal=".")
+    assert ">0.285120001<" in tile.html
+    assert ">1.02199<" in tile.html

@@ -506,13 +506,25 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         span = scope.to("duration", right).code
     elif right.kind != "other":
         if date.has_zone:
-            warn_of_unsure_zone(scope.table, scope.series(date).code)
-            days = scope.series(scope.to("number", right)).within() + " * -1.0" * (sign == "-")
-            return Value(f"add_days({scope.series(date).code}, {days})", "date", has_zone=True)
+            return _add_local_days(scope, scope.series(date), sign, scope.to("number", right))
         days = scope.to("number", right).code
         span = f'pd.to_timedelta({days}, unit="D")' if right.is_single else f"day_spans({days})"
     code = f"{date.within(Binding.SUM)} {sign} {span}"
     return Value(code, "date", Binding.SUM, is_single=is_single, has_zone=date.has_zone)
+
+
+def _add_local_days(scope: Scope, date: Value, sign: str, count: Value) -> Value:
+    warn_of_unsure_zone(scope.table, date.code)
+    days = scope.series(count).within() + " * -1.0" * (sign == "-")
+    code = f"add_days({date.code}, {days})"
+    if not operand(scope, count).is_whole:
+        scope.table.warn_if(
+            f"({days} % 1 > 0) & ~{date.within()}.isna()"
+            f" & ({code} != {date.within(Binding.SUM)} + day_spans({days}))",
+            "Across a clock change, whole days keep the local time, but their fraction is elapsed "
+            "time. For elapsed time alone, add duration(…) of the days.",
+        )
+    return Value(code, "date", has_zone=True)
 
 
 def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:

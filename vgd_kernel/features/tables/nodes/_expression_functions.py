@@ -286,6 +286,12 @@ def _previous(scope: Scope, arguments: Sequence[Value]) -> Value:
     return replace(value, code=f"{value.code}.shift({count})")
 
 
+def _decimal(scope: Scope, arguments: Sequence[Value]) -> Value:
+    rounded = call(scope, "round", arguments, arguments[0].span)
+    code = f"as_decimals({scope.decimals(rounded)}, (38, {max(arguments[1].constant, 0)}))"
+    return Value(code, "number", is_decimal=True)
+
+
 def _add_months(scope: Scope, arguments: Sequence[Value]) -> Value:
     date, months = scope.to("date", arguments[0]), scope.to("number", arguments[1])
     if date.has_zone:
@@ -474,6 +480,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("coalesce(value, value, …)", "Returns the first non-missing value.", "unknown", _coalesce),
     _F("is_empty(value)", "True if the value is missing or an empty string.", "boolean", is_empty),
     _F("number(text)", "Converts text to a number.", "number", _TO_NUMBER),
+    _F("decimal(number, digits)", "Rounds to an exact decimal type.", "number", _decimal),
     _F("text(value)", "Converts any value to text.", "text", _converter("text", "{}")),
     _F("date(text, …)", 'Parses text such as "2024-01-31", or builds date(year, month, day).',
        "date", _date),

@@ -9,7 +9,13 @@ from vgd_kernel.features.tables.nodes._expression_parser import Syntax
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._integers import operand
 
-ROUNDINGS = {"round": "HALF_UP", "round_even": "HALF_EVEN", "floor": "FLOOR", "ceil": "CEILING"}
+ROUNDINGS = {
+    "round": "HALF_UP",
+    "decimal": "HALF_UP",
+    "round_even": "HALF_EVEN",
+    "floor": "FLOOR",
+    "ceil": "CEILING",
+}
 
 _ONE = constant(1)
 _MAX_OPERATORS, _MAX_FLOAT_OPERATORS = 24, 6

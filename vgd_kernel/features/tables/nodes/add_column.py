@@ -35,9 +35,10 @@ class AddColumn(TableStep):
     - **As in SQL**: `between 1 and 3`, `is null`, `case when … then … else … end`, and `like` or
       `ilike`, as in `name like "A%"`. A missing value fails `like`, `between` and their negations,
       but unlike in SQL it passes `!=`, `not in`, and `not` before any other condition
-    - **Conditionals**: `if`, `coalesce`, `is_empty`, `min`, `max`
+    - **Conditionals**: `if`, `coalesce`, `is_empty`, and `min` and `max`, which skip missing values
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
-      `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`
+      `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`, and `decimal(net / 12, 2)`,
+      which rounds to an exact decimal type
     - **Aggregate and window functions**: `sum`, `mean`, `median`, `std`, `min`, `max`,
       `running_sum`, `rank` (largest first), `previous`, `row_number`
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,

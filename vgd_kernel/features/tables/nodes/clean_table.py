@@ -219,7 +219,7 @@ class CleanTable(TableStep):
     you turn on **Keep words**.
 
     - **Fill** empty cells with a constant, the previous or next value, the average or the median,
-      or interpolate them; with **Group by**, only rows of the same group are used
+      or interpolate them by row position; with **Group by**, only rows of the same group are used
     - **Remove** rows with any empty cell, completely empty rows, or completely empty columns
     - **Trim** whitespace, or **replace** entire cell values, for example to clear `-999` or `n/a`
     - **Convert** to numbers, including formats such as `1.234,50 €`, to durations or to text

@@ -383,6 +383,11 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
         _warn_of_empty_keys(left, "second", renamed, names)
         if equal := names[:-1] if how == "asof" else names:
             _check_keys(left, renamed, equal, node, ignore)
+        if how == "asof" and functions()["plain_keys"](renamed[names].dropna()).duplicated().any():
+            left.warn(
+                "Some rows of the second table have the same keys, and an as-of join uses only one "
+                'of them. Choose it first with "unique rows".'
+            )
     arguments = f"{left}, {second}, on={literal(names)}"
     arguments += f", ignore={literal(ignore)}" if ignore else ""
     if how == "asof":

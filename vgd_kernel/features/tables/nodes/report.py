@@ -61,7 +61,7 @@ class Report(Node):
     `order`. A table gets the name of its node, or `topic`, as its title. Numbers, and tables of one
     row of numbers, appear first. The `warnings` of *read table* are printed on the page.
     `msg.reset` clears all sections. Whole numbers in tables have no thousands separators, except
-    for sums and counts.
+    for sums and counts. Floats with over six places are shown rounded; DECIMAL columns are not.
 
     The page is written when every wire has delivered its section (up to 100 sections). If a section
     is still missing after the **Wait** time, the page reports that.

@@ -74,6 +74,8 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
     counts = Counter(map(type, cells))
     if counts.keys() & {list, dict, bytes}:
         return Column(name, objects=cells)
+    if datetime.time in counts and counts.keys() & {datetime.date, datetime.datetime}:
+        counts = Counter(map(type, cells := with_late_times(cells)))
     if datetime.timedelta in counts and datetime.time in counts:  # formatted as [h]:mm and h:mm
         cells = [_since_midnight(cell) if type(cell) is datetime.time else cell for cell in cells]
         counts = Counter(map(type, cells))
@@ -102,6 +104,18 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
             whole = [text and text.encode(errors="replace").decode() for text in texts]
             column.texts, column.objects = pa.chunked_array([pa.array(whole, TEXT)]), None
     return column
+
+
+def with_late_times(cells: Sequence[Any]) -> Sequence[Any]:
+    """Spell out 24:00 and later among times of day; Excel stores them as days in January 1900."""
+
+    def spelled(cell: Any) -> Any:
+        if not isinstance(cell, datetime.date) or (cell.year, cell.month) != (1900, 1):
+            return cell
+        time = cell.time() if isinstance(cell, datetime.datetime) else datetime.time()
+        return duration_text(datetime.timedelta(cell.day) + _since_midnight(time))
+
+    return list(map(spelled, cells)) if datetime.time in map(type, cells) else cells
 
 
 def _since_midnight(time: datetime.time) -> datetime.timedelta:

@@ -15,7 +15,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.options import DateOrder, Rule
 from vgd_kernel.features.tables.nodes._formats.script_reading import has_full_year, local_times
-from vgd_kernel.features.tables.nodes._helpers.times import zone_of
+from vgd_kernel.features.tables.nodes._helpers.times import read_times, zone_of
 
 UTC = "Z|[+]00(?::?00)?"
 
@@ -188,7 +188,7 @@ def _parse(
             continue
         formats.append(format)
         is_utc = format.endswith(("%z", "UTC", "GMT"))
-        dates = pd.to_datetime(rest, format=format, errors="coerce", utc=is_utc)
+        dates = read_times(rest, format, utc=is_utc)
         # %Y takes a year of two digits, too
         dates = dates[has_full_year(rest, dates) if is_forced else dates.dt.year >= 1000]
         if len(dates):

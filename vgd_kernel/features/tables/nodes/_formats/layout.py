@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
-from vgd_kernel.features.tables.nodes._formats.cells import text_of, unique_names
+from vgd_kernel.features.tables.nodes._formats.cells import text_of, unique_names, with_late_times
 from vgd_kernel.features.tables.nodes._formats.columns import UNGUARD
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
@@ -104,6 +104,7 @@ def find_header(
             reading.notes.append(text)
         else:
             reading.warnings.append(f'{text} If it is data, set "Number of header rows".')
+        reading.units = dict(zip(names, map(_name, rows[end]), strict=False))
         height += 1
     return Header(start, height, names)
 
@@ -283,7 +284,11 @@ def _is_header(row: Row, below: Sequence[Row]) -> bool:
     under = [text_of(each[at]).strip() for each in below for at in values if at < len(each)]
     if all(re.fullmatch(r"(19|20)\d\d", text) for text in texts):
         return not any(re.fullmatch(r"(19|20)\d\d", text) for text in under) and bool(under)
-    return all(map(looks_like_date, texts)) and not any(map(looks_like_date, under)) and bool(under)
+    return all(map(_is_time, texts)) and not any(map(_is_time, under)) and bool(under)
+
+
+def _is_time(text: str) -> bool:
+    return looks_like_date(text) or bool(re.fullmatch(r"\d\d:\d\d:\d\d", text))
 
 
 def _is_scale(numbers: list[int], places: list[int], below: Sequence[Row]) -> bool:
@@ -328,7 +333,7 @@ def _continues(rows: Sequence[Row], at: int, merges: Sequence[Merge]) -> bool:
 def _names(rows: Sequence[Row], start: int, height: int, merges: Sequence[Merge]) -> list[str]:
     if not height:
         return [""] * Counter(len(row) for row in rows[start:] if filled(row)).most_common(1)[0][0]
-    lines = [[_name(cell) for cell in row] for row in rows[start:][:height]]
+    lines = [[_name(cell) for cell in with_late_times(row)] for row in rows[start:][:height]]
     width = max(map(len, lines))
     lines = [line + [""] * (width - len(line)) for line in lines]
     for number, line in enumerate(lines):

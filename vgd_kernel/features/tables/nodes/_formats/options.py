@@ -159,6 +159,7 @@ class Reading:
         endings: Their `float_endings`, until all files have been compared.
         may_merge: The columns whose numbers lost a plus or digits without a warning.
         zeros: The `zero_notes` of the table.
+        units: By column, the unit in a skipped row or in a number format.
         arguments: Arguments for pandas' reader of the format.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
@@ -179,6 +180,7 @@ class Reading:
     endings: dict[str, list[Any]] = field(default_factory=dict)
     may_merge: set[str] = field(default_factory=set)
     zeros: dict[str, str] = field(default_factory=dict)
+    units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""

@@ -282,6 +282,15 @@ def _mixed_units(parts: list[Part], options: Options) -> dict[str, dict[str, str
     }
 
 
+def _stated_units(parts: list[Part]) -> dict[str, dict[str, str]]:
+    """Like `_mixed_units`, for units in a row below the header or in the cells' format."""
+    units: dict[str, dict[str, str]] = {}
+    for source, part in parts:
+        for name in filter(part.units.get, part.units):
+            units.setdefault(_folded(name), {}).setdefault(part.units[name], source.label)
+    return {name: files for name, files in units.items() if len(files) > 1}
+
+
 def _untyped_columns(reading: Reading, names: list[str], options: Options) -> Iterator[str]:
     """Yield a note if there is only a header, which gives the columns no types."""
     is_header = reading.frame.empty and reading.guesses.get("format") in ("csv", "excel")
@@ -347,7 +356,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.warnings += [
         f"Column {quoted(spellings.get(name, name))} is {_places(files)}, but only its "
         "numbers were read."
-        for name, files in _mixed_units(parts, Options()).items()
+        for name, files in (_stated_units(parts) | _mixed_units(parts, Options())).items()
     ]
     combined.warnings += [
         f"Column {quoted(key)} of {file} differs from its partition's name, and the file's values "

@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
     ungrouped,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_is_object
-from vgd_kernel.features.tables.nodes._helpers.times import plain_clocks
+from vgd_kernel.features.tables.nodes._helpers.times import plain_clocks, read_times
 
 NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
 """Common markers for a missing value. Text columns keep them: NA is Namibia."""
@@ -213,16 +213,14 @@ def as_dates(
     cells = present(cells)
     if is_set:
         cells = cells.where(cells.str.contains(r"\d"))
-    dates, *others = (
-        pd.to_datetime(cells, format=each, errors="coerce", utc=bool(zone)) for each in formats
-    )
+    dates, *others = (read_times(cells, each, utc=bool(zone)) for each in formats)
     dates = dates if dates.dt.nanosecond.any() else dates.dt.as_unit("us")
     for other in others:
         dates = dates.fillna(other)
     has_year = has_full_year(cells, dates) if is_set else dates.dt.year >= 1000
     require_cells(cells, has_year & cells.str.contains(r"\d"), formats[0])
     if rival:
-        other = pd.to_datetime(cells, format=rival, errors="coerce", utc=bool(zone))
+        other = read_times(cells, rival, utc=bool(zone))
         if other.count() == dates.count():
             require_cells(cells, other == dates, "a clear date order")
     if zone:

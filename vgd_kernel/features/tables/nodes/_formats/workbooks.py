@@ -103,8 +103,9 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         reading.notes.append(
             f"Sheet {quoted(sheet.name)} was read. Other sheets: {listed(others)}."
         )
-    _restore(path, sheet.name, rows, reading)
+    units = _restore(path, sheet.name, rows, reading)
     header = find_header(rows, options, reading, merges)
+    reading.units |= {name: units[at] for at, name in enumerate(header.names, 1) if at in units}
     repeated = set[str]()
     for (top, left), (bottom, _) in merges:
         for below in rows[top + 1 : bottom + 1] if top >= header.end else ():
@@ -126,10 +127,13 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
     return cells
 
 
-def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> None:
+def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> dict[int, str]:
     """Restore the xlsx cell contents that calamine drops. Slow, but rarely needed.
 
     These are errors such as ``#DIV/0!``, and leading zeros that come from a number format.
+
+    Returns:
+        The units in number formats, by column number.
     """
     marks: set[str] = set()
     with contextlib.suppress(zipfile.BadZipFile), zipfile.ZipFile(path) as archive:
@@ -147,8 +151,9 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
             "Open and save it in a spreadsheet application."
         )
     if not marks - {"formula"}:
-        return
+        return {}
     from openpyxl import load_workbook
+    from openpyxl.utils import column_index_from_string
 
     units: dict[str, set[str]] = {}
     with (
@@ -188,6 +193,7 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
         for letter, own in units.items()
         if len(own) == 1
     ]
+    return {column_index_from_string(letter): min(own) for letter, own in units.items() if own}
 
 
 def _padded(number: float, width: int, places: int) -> float | str:

@@ -43,17 +43,28 @@ def zone_of(moments: Any, local: Any) -> datetime.tzinfo | None:
     return None
 
 
+def read_times(cells: Any, format: str, utc: bool = False) -> pd.Series:
+    """Parse dates in a format; 24:00 is the end of a day, and invalid cells become empty."""
+    times: pd.Series = pd.to_datetime(cells, format=format, errors="coerce", utc=utc)
+    if not cells[times.isna()].astype("string").str.contains("[ T]24:00").any():
+        return times
+    texts = cells.astype("string")
+    early = texts.str.replace(r"([ T])24(:00[:.0]*(?:$|[-+Z ]))", r"\g<1>00\2", regex=True)
+    times = pd.to_datetime(early, format=format, errors="coerce", utc=utc)
+    return times.add((early != texts).to_numpy("int64", na_value=0).astype("timedelta64[D]"))
+
+
 def parse_times(values: Any, format: str = "ISO8601") -> Any:
     """Parse dates. Times with UTC offsets get a zone that shows their local time, or else UTC."""
     texts, suffix = values.astype("string"), r"(:\d\d(?:\.\d+)?) ?(?:Z|[-+]\d\d(?::?\d\d)?)$"
     if "%z" in format and ":" not in format:
         suffix = r"(\d) ?(?:Z|[-+]\d\d(?::?\d\d)?)$"
     if not texts.str.contains(suffix.replace("(", "(?:", 1)).any():
-        times = pd.to_datetime(values, format=format, errors="coerce")
+        times = read_times(values, format)
         return times.dt.as_unit("us") if times.dt.unit == "s" and not times.count() else times
-    moments = pd.to_datetime(values, format=format, errors="coerce", utc=True)
+    moments = read_times(values, format, utc=True)
     clocks = texts.str.replace(suffix, r"\1", regex=True)
-    local = pd.to_datetime(clocks, format=format.replace("%z", "").strip(), errors="coerce")
+    local = read_times(clocks, format.replace("%z", "").strip())
     both = pd.DataFrame({"utc": moments.array, "local": local.array}).dropna()
     return moments.dt.tz_convert(zone_of(both["utc"], both["local"]) or "UTC")
 
@@ -83,7 +94,7 @@ def epoch_times(numbers: Any, unit: Any, origin: Any = "unix") -> Any:
 
 def count_unread(texts: Any, format: str) -> int:
     """Return how many strings with digits do not have a date format."""
-    dates = pd.to_datetime(texts, format=format, errors="coerce", utc=True)
+    dates = read_times(texts, format, utc=True)
     return int(texts[dates.isna()].str.contains(r"\d").sum())
 
 

@@ -155,7 +155,7 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
     """Format cells for display; a column's numbers all have the same number of decimals."""
     cells = column.astype(object).where(column.notna(), None).tolist()
     if kind_of(column) == "number":
-        pattern = _number_pattern(column.dropna().astype(float))
+        pattern = _decimal_pattern(column) or _number_pattern(column.dropna().astype(float))
         if pattern == ",.0f" and not (is_amount or _SUMMARY_NAME.search(str(column.name))):
             pattern = ".0f"  # integers may be order numbers or postal codes
         exact = pattern.replace(".0f", "d")  # a float would lose digits of a long integer
@@ -168,17 +168,32 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
     if column.dtype.kind == "M":
         moments = column.dropna()
         clock = " %H:%M:%S" if moments.dt.second.any() else " %H:%M"
+        clock = (
+            " %H:%M:%S.%f" if moments.dt.microsecond.any() and _share_seconds(moments) else clock
+        )
         clock = "" if moments.dt.normalize().equals(moments) else clock + " %Z"
         return ["" if cell is None else cell.strftime(f"%Y-%m-%d{clock}").strip() for cell in cells]
     texts = ["" if cell is None else str(cell) for cell in cells]
     return [text[:_CELL_CHARACTERS] + "…" * (len(text) > _CELL_CHARACTERS) for text in texts]
 
 
+def _share_seconds(moments: pd.Series[Any]) -> bool:
+    return moments.dt.strftime("%Y%m%d%H%M%S%z").nunique() < moments.nunique()
+
+
+def _decimal_pattern(column: pd.Series[Any]) -> str:
+    """Return a format with all digits of declared decimals, and their cents; else ""."""
+    if not (scale := getattr(getattr(column.dtype, "pyarrow_dtype", None), "scale", 0)):
+        return ""
+    places = (len(f"{cell:f}".partition(".")[2].rstrip("0")) for cell in column.dropna())
+    return f",.{max([0, min(scale, 2), *places])}f"
+
+
 def _number_pattern(values: pd.Series[float]) -> str:
     sizes = values[values.abs() < math.inf].abs()
     if (sizes % 1 == 0).all():
         return ".0f" if sizes.between(1800, 2200).all() else ",.0f"  # years have no thousands
-    needed = next((places for places in range(1, 5) if sizes.round(places).equals(sizes)), None)
+    needed = next((places for places in range(1, 7) if sizes.round(places).equals(sizes)), None)
     small = sizes[sizes > 0].median()
     if small < 1e-6:
         return ".3g"
