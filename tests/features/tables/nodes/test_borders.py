@@ -1193,3 +1193,41 @@ def test_a_report_shows_all_digits_of_decimals():
     (tile,) = tiles_of(from_arrow(pa.table(cells)), "", rows=9, decimal=".")
     assert ">0.285120001<" in tile.html
     assert ">1.02199<" in tile.html
+
+
+@pytest.mark.parametrize("other", ["4006381333931", "4.00639E+12"])
+def test_codes_that_a_spreadsheet_shortened_are_reported(is_streamed, other):
+    rows = f"{other},2\n" * 20_000
+    Path("in.csv").write_text(f"ean,n\n{rows}4.00638E+12,1\n{rows}")
+    assert "may have dropped" in outcome(Flow().read_table("in.csv"))[1]
+
+
+def test_an_empty_column_can_be_exported():
+    Path("in.csv").write_text("order,closed\n1,\n2,\n")
+    assert "pd.read_csv" in Flow().read_table("in.csv").debug().flow.to_python("pandas")
+
+
+def test_other_partitions_keep_a_key_as_text():
+    style = Style(partition_by=("k",), keeps_partitions=True)
+    for key in ("01", "10"):
+        frame = pd.DataFrame({"k": [key], "n": 1})
+        assert not write_partitions([frame], "lake", style, LocalPublishing(), Options())
+
+
+@pytest.mark.parametrize(
+    ("function", "expected"),
+    [
+        ("running sum", [None, Decimal("9.9"), Decimal("9.9"), Decimal("13.2"), 0]),
+        ("share", [None, 9.9 / 13.2, None, 3.3 / 13.2, None]),
+        ("moving average", [None, 9.9, 9.9, 6.6, 0]),
+    ],
+)
+def test_windows_over_decimals_are_streamed(is_streamed, function, expected):
+    table = source(k=[1, 1, 1, 1, 2], v=[None, Decimal("9.9"), None, Decimal("3.3"), Decimal(0)])
+    result, log = outcome(table.window(function, "v", by="k", to="r"))
+    assert (result["r"].to_pylist(), log) == (expected, "")
+
+
+def test_decimal_keeps_all_digits_of_text():
+    table = source(t=["12345678901234567.89", None]).add_column("r", "decimal(t, 2)")
+    assert outcome(table)[0]["r"].to_pylist() == [Decimal("12345678901234567.89"), None]

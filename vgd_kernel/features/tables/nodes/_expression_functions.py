@@ -287,8 +287,11 @@ def _previous(scope: Scope, arguments: Sequence[Value]) -> Value:
 
 
 def _decimal(scope: Scope, arguments: Sequence[Value]) -> Value:
-    rounded = call(scope, "round", arguments, arguments[0].span)
-    code = f"as_decimals({scope.decimals(rounded)}, (38, {max(arguments[1].constant, 0)}))"
+    number, digits = arguments
+    if number.kind == "text":
+        number = Value(f"as_decimals({scope.exact(number)})", "number", is_decimal=True)
+    rounded = call(scope, "round", [number, digits], number.span)
+    code = f"as_decimals({scope.decimals(rounded)}, (38, {max(digits.constant, 0)}))"
     return Value(code, "number", is_decimal=True)
 
 

@@ -37,8 +37,8 @@ class AddColumn(TableStep):
       but unlike in SQL it passes `!=`, `not in`, and `not` before any other condition
     - **Conditionals**: `if`, `coalesce`, `is_empty`, and `min` and `max`, which skip missing values
     - **Numbers**: `round` (as in Excel), `round_even` (ties to even),
-      `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`, and `decimal(net / 12, 2)`,
-      which rounds to an exact decimal type
+      `floor`, `ceil`, `abs`, `sqrt`, `exp`, `log`, `log10`, `number`, and `decimal`, which rounds
+      to an exact type: `decimal(net / 12, 2)`
     - **Aggregate and window functions**: `sum`, `mean`, `median`, `std`, `min`, `max`,
       `running_sum`, `rank` (largest first), `previous`, `row_number`
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_reading
 from vgd_kernel.features.tables.nodes._formats.cells import text_of
 from vgd_kernel.features.tables.nodes._formats.columns import NARROW, TRIM
-from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError
+from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError, listed
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined, read_parts
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
     has_only_values,
@@ -98,7 +98,9 @@ def _verify(code: PandasCode, result: str, frame: pd.DataFrame) -> None:
     except (ValueError, TypeError, LookupError, OverflowError, OSError) as error:
         raise TableError(f"plain pandas cannot read it as this node does: {error}") from None
     if not frame.equals(names[result]):
-        raise TableError('plain pandas reads other values from it. Use to_python("flow").')
+        columns = [x for x in frame.columns if not frame[x].equals(names[result].get(x))]
+        text = f"plain pandas reads other values from {listed(columns) or 'it'}."
+        raise TableError(f'{text} Use to_python("flow").')
 
 
 def _lines(

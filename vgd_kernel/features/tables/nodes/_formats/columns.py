@@ -96,6 +96,10 @@ _THREE_PLACES = (
     "has amounts that were read with three decimal places, but may have a thousands separator. "
     'Set "Decimal separator"'
 )
+_SHORTENED = (
+    "has codes such as 4.00638E+12, whose last digits a spreadsheet may have dropped. Export them "
+    "as text, or set the column type to confirm this"
+)
 _DATED_CODES = "may hold codes, but was read as dates. Set the column type to text or date"
 _DATED_VERSIONS = "may hold versions, but was read as dates. Set the column type to text or date"
 _KINDS = {"integer": "number", "float": "number", "day": "date"}
@@ -393,7 +397,10 @@ def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
     shown = {text for each in examples if each.order for text in notation(each)}
     if not (rule.order and shown) or notation(rule) & shown:
         return ""
-    return 'took the order of day and month from dates in another notation. Set "Date order"'
+    return (
+        'took the order of day and month from dates in another notation. Set "Date order", or the '
+        "column type to text if it holds codes"
+    )
 
 
 def _check_collisions(column: Column, typed: TypedColumn, *, is_declared: bool) -> TypedColumn:
@@ -661,6 +668,8 @@ def _converted(column: Column, kind: str, options: Options) -> TypedColumn:
                 "its name suggests codes, which would change as numbers. Set the column type to "
                 "text or number"
             )
+        if is_code and count(matches(texts, r"\dE\+\d\d$")):
+            rule.caveat = rule.caveat or _SHORTENED
     elif kind == "duration":
         values = pa.chunked_array([pa.array(read_durations(cells := texts.to_pandas()))])
         rule = Rule("duration", caveat=minutes_caveat(column.name, cells))

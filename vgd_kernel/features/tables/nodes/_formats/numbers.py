@@ -281,7 +281,10 @@ def _bare(texts: Any, rule: Rule) -> Any:
         rule.is_percent = rule.unit == "%"
         without = numbers.filter(pc.invert(matches(numbers, UNIT)))
         if len(units) > 1:
-            raise NotNumbersError(f"it mixes units ({', '.join(units.to_pylist())})")
+            raise NotNumbersError(
+                f"it mixes units ({', '.join(units.to_pylist())}), so no numeric type applies. "
+                'Extract them with "dates and text", and convert the rest with "clean table"'
+            )
         if rule.is_percent and count(matches(without, "[1-9]")):
             raise NotNumbersError("only some of its numbers have a percent sign")
     for pattern, replacement in BARE_STEPS:

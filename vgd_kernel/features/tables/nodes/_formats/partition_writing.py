@@ -256,6 +256,9 @@ def _partitions(
                 _refuse_other_code(path, alike, others)
                 path = alike
             yield path, rows.drop(columns=list(keys))
+    for key, part in (pair for path in others for pair in zip(keys, path.parts, strict=False)):
+        if kinds.get(key) == "text" and NULL not in part:
+            texts[key].add(unquote(part.partition("=")[2]))
     warnings += [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
         + ' Set its type in "read table".' * (kind.isalpha() or "zone" in kind)

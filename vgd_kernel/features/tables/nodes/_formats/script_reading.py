@@ -147,7 +147,9 @@ def as_texts(cells: pd.Series, *, is_set: bool = False, is_exact: bool = False) 
     if not is_exact:
         cells = cells.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
         cells = cells.mask(cells == "")
-    return cells.astype(object).where(cells.notna(), None) if text_is_object() else cells
+    is_untyped = len(cells) and not (is_set or is_exact or cells.count())
+    is_object = is_untyped or text_is_object()
+    return cells.astype(object).where(cells.notna(), None) if is_object else cells
 
 
 def as_numbers(

@@ -16,7 +16,7 @@ from vgd_kernel.features.tables.plan.lowering.expressions import Translator, ref
 from vgd_kernel.features.tables.plan.lowering.floats import divide, drop_noise, float_sum
 from vgd_kernel.features.tables.plan.lowering.grouping import fitted_sums
 from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, sort_key, with_text_ranks
-from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query
+from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query, refuse_if
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE, code_of, named_arguments
 from vgd_kernel.features.tables.plan.lowering.terms import Term
 from vgd_kernel.model.python.syntax import parse_python
@@ -73,6 +73,9 @@ def lower_window(step: Window, source: Query) -> Query:
     result = query(lambda table: table.with_columns(column))
     if values.dtype.kind == "f" and step.function in ("running sum", "moving average"):
         translator.checks.append(refuse_infinite(values.raw))
+    if isinstance(kind := values.type, pl.Decimal) and step.function in ("running sum", "share"):
+        may_overflow = values.raw.cast(pl.Float64).abs().sum() > 10.0 ** (37 - kind.scale)
+        translator.checks.append(refuse_if(may_overflow, "Its sums may have over 38 digits."))
     result = replace(result, checks=[*checks, *translator.checks])
     if step.function == "running sum" and values.dtype.kind in "iub":
         return fitted_sums(result, [name])
@@ -119,11 +122,13 @@ def _function(step: Window, values: Term, by: Sequence[pl.Expr], order: Sequence
         return _over(
             column.shift(step.offset * (1 if step.function == "previous" else -1)), by, order
         )
-    if values.type.is_temporal() or values.type.is_decimal():
+    if (kind := values.type).is_temporal() or (kind.is_decimal() and values.dtype == object):
         raise unsupported(step.column, values.dtype)
     floats = column.cast(pl.Float64)
 
     def sums(add: Callable[[pl.Expr], pl.Expr]) -> pl.Expr:
+        if isinstance(kind, pl.Decimal):
+            return add(column.cast(pl.Decimal(38, kind.scale)))
         return float_sum(column, add) if values.type.is_float() else add(column.cast(pl.Int128))
 
     match step.function:
