@@ -1231,3 +1231,40 @@ def test_windows_over_decimals_are_streamed(is_streamed, function, expected):
 def test_decimal_keeps_all_digits_of_text():
     table = source(t=["12345678901234567.89", None]).add_column("r", "decimal(t, 2)")
     assert outcome(table)[0]["r"].to_pylist() == [Decimal("12345678901234567.89"), None]
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        ["9:30 AM", "10:00 AM", "1:00 PM"],
+        ["9", "10", "100"],
+        ["9/30/2023", "10/1/2023", "1/2/2024"],
+    ],
+)
+def test_groups_and_headings_are_ordered_like_sorted_rows(is_streamed, keys):
+    for steps in (lambda x: x, lambda x: x.add_column("r", "running_sum(count)")):
+        result, log = outcome(steps(source(k=keys[::-1]).group_rows("k")))
+        assert (result["k"].to_pylist(), log) == (keys, "")
+    assert outcome(source(k=keys[::-1]).pivot_table(column="k"))[0].column_names == keys
+
+
+@pytest.mark.parametrize("other", ["09:30:00", "9:30 AM"])
+def test_two_spellings_of_a_time_are_reported(is_streamed, other):
+    def joined(**options):
+        table = source(k=["9:30", "10:00"])
+        rates = table.flow.notebook_variable(pd.DataFrame({"k": [other, "10:00"], "n": [1, 2]}))
+        return outcome(table.join_tables(rates, on="k", **options))
+
+    assert "did not match only because of number format" in joined()[1]
+    assert joined(ignore_type=True)[0]["n"].to_pylist() == [1, 2]
+    assert joined(how="asof")[0]["n"].to_pylist() == [1, 2]
+    for step in (lambda x: x.group_rows("a"), lambda x: x.filter_rows("a = b")):
+        log = outcome(step(source(a=["9:30", other, None], b=[other] * 3)))[1]
+        assert log.startswith('Column "a" is text, so times such as')
+
+
+def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_streamed):
+    table = source(slot=["9:30-10:00", "10:00-10:30"], n=[1, None]).sort_rows("slot")
+    log = outcome(table.add_column("r", "running_sum(n)"))[1]
+    assert "ordered as text" in log
+    assert "running_sum is empty" in log

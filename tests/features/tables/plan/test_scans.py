@@ -225,7 +225,16 @@ def test_partitions_are_scanned_with_their_columns(tmp_path, keys):
 
 
 @pytest.mark.parametrize(
-    "condition", ['region = "S"', "month(day) = 2", "weekday(day) = 4", "day in ('2024-02-01')"]
+    "condition",
+    [
+        'region = "S"',
+        "month(day) = 2",
+        "weekday(day) = 4",
+        "day in ('2024-02-01')",
+        "day + 7 = '2024-02-08'",
+        "day - '2024-01-31' = 1",
+        "v > 0 and day = add_months('2024-01-01', 1)",
+    ],
 )
 def test_a_filter_skips_partitions(tmp_path, condition):
     days = [f"2024-0{month}-01" for month in "123"]

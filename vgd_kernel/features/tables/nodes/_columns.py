@@ -30,7 +30,7 @@ _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
-INTEGER_TEXT = "[1-9][0-9]*(?::[0-5][0-9])*"
+INTEGER_TEXT = "[1-9][0-9]*(?::[0-5][0-9])*(?: ?[-–] ?[0-9:]+| ?[AaPp][Mm])?"
 LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 TWO_DIGIT_YEARS = (
@@ -151,6 +151,21 @@ def warn_of_merged_keys(table: Table, names: Iterable[str]) -> None:
                     f'Column "{name}" has numbers and booleans, so 1 equals true and 0 equals '
                     'false. Convert it to text with "clean table".'
                 )
+
+
+def clock_warning(name: str) -> str:
+    """Return the warning about one time of day in several spellings."""
+    return (
+        f'Column "{name}" is text, so times such as 9:30 and 09:30:00 are different values. To '
+        "make them equal, convert them with duration(…)."
+    )
+
+
+def respelled_times(name: str, keys: pd.Series[Any]) -> list[str]:
+    """Return the `clock_warning` if it applies to some keys."""
+    texts = keys.astype("string")
+    times = texts[texts.str.contains(":", regex=False, na=False)].drop_duplicates()
+    return [clock_warning(name)] * bool(functions()["clock_keys"](times).duplicated().any())
 
 
 def finer_unit(table: Table, name: str) -> str:

@@ -24,6 +24,7 @@ from pydantic import AfterValidator, ValidationInfo
 
 from vgd_kernel.features.tables.nodes._columns import (
     LongNumber,
+    clock_warning,
     formats_differ,
     looks_like_numbers,
     read_number,
@@ -570,7 +571,11 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     numerals = [
         x.column for x in (left, right) if is_by_value and x.column and scope.holds_numbers(x)
     ]
+    name = left.column if left.kind == right.kind == "text" and right.column else None
     left, right = scope.alike(left, right)
+    if name and sign in ("==", "!="):
+        are_same = f"clock_keys({left.code}) == clock_keys({right.code})"
+        scope.table.warn_if(f"({are_same}) & ({left.code} != {right.code})", clock_warning(name))
     if is_by_value:
         if (frame := scope.table.frame) is not None and len(numerals) == 2:
             warn_of_equal_numbers(scope.table, {name: frame[name] for name in numerals})

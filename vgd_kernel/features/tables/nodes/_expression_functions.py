@@ -189,6 +189,9 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             codes[0] = f"expect_negatable({codes[0]})"
     if name in ("mean", "median", "std") and _lacks_values(scope, codes[0], 1 + (name == "std")):
         return Value(f'column_summary({codes[0]}, "{name}")', kind)
+    if name == "running_sum":
+        warning = "running_sum is empty in rows without a value. To count 0, use coalesce(…, 0)."
+        scope.table.warn_if(f"{scope.series(arguments[0]).within()}.isna()", warning)
     code = template.format(*codes, table=scope.table)
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)

@@ -79,9 +79,10 @@ class JoinTables(TableStep):
     missing key never matches. Duplicate column names get the suffix `_2`.
 
     Keys are never changed. The number 7 matches the text `7`, but not `007`. A warning reports keys
-    that differ only in case, spaces or number format, and you can choose to **ignore** each.
+    that differ only in case, spaces or number format (also `9:30` and `09:30:00`),
+    and you can choose to **ignore** each.
 
-    An **as-of join** finds the closest date or number in the last key, such as the latest exchange
+    An **as-of join** finds the closest date, time or number in the last key, such as the latest
     rate for each order. Any other keys must be equal. All rows of the first table are kept.
 
     A **cross join** has no keys. It combines every row with every row of the second table.
@@ -404,7 +405,11 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
 def _as_of_options(node: JoinTables, *sides: tuple[Table, str]) -> str:
     kinds = set()
     for table, name in sides:
-        if (kind := table.kind(name)) in ("text", "boolean", "other"):
+        kind = table.kind(name)
+        if table.frame is not None and functions()["has_clocks"](table.frame[name]):
+            scope = Scope(table, "keys")
+            kind = scope.to("duration", scope.column(name, None)).kind  # reports bad cells
+        elif kind in ("text", "boolean", "other"):
             kind = "number" if looks_like_numbers(table, name) else "date"
             (numbers if kind == "number" else dates)(table, name, "keys")  # reports bad cells
         kinds.add(kind)
@@ -486,6 +491,8 @@ def _may_be_near(unmatched: pd.Series[Any], right_keys: pd.Series[Any]) -> bool:
 
     def outline(key: object) -> str:
         text = "".join(str(key).split()).casefold()
+        if text.lstrip("+-").partition(":")[0].isdigit() and ":" in text:
+            return text.partition(":")[2][:2]  # the minutes of a time
         return text.strip("+-0.") if text.lstrip("+-")[:1].isdigit() else text
 
     outlines = set(map(outline, unmatched.unique().tolist()))

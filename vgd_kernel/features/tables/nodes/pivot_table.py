@@ -134,7 +134,8 @@ class PivotTable(TableStep):
             code = f"{code}.unstack(fill_value=0)" if is_count else f"unstack_cells({code})"
         yield f"{code}.rename_axis(columns=None)"
         if table.frame is not None and not is_ordered:
-            yield f"sort_headings({table})"
+            are_values = functions()["order_kind"](table.frame.columns.to_series()) != "text"
+            yield f"sort_headings({table}{', text_rank' * are_values})"
         names = f"spell_cells(pd.Series({table}.columns)).fillna({literal(_NO_HEADING)})"
         yield f"{table}.set_axis(list({names}), axis=1)"
         headings = [] if table.frame is None else [*rows, *table.frame.columns]

@@ -52,9 +52,9 @@ class Report(Node):
     """Creates a report from the charts, tables, text and numbers that are wired into it.
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
-    without a network. In a job it is one of the run's files, and can be emailed. `{date}` in
-    **File** is replaced with today's date, or with the scheduled date in a job run. **Also save as
-    PDF** needs Chromium, Chrome or Edge on the machine.
+    without a network. In a job it is one of the run's files, and can be emailed. **File** always
+    gets that ending, and `{date}` in it is replaced with today's date, or with the scheduled date
+    in a job run. **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
 
     **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
     Sections are in the order of their nodes on the canvas, from top to bottom, unless the code sets

@@ -23,9 +23,18 @@ from vgd_kernel.features.tables.nodes._helpers.common_types import (
 )
 from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps, parse_numbers
-from vgd_kernel.features.tables.nodes._helpers.notation import iso_dates, plain_numbers
+from vgd_kernel.features.tables.nodes._helpers.notation import (
+    CLOCK,
+    is_clock_text,
+    iso_dates,
+    plain_numbers,
+)
 from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys, spell_cells
-from vgd_kernel.features.tables.nodes._helpers.times import parse_times
+from vgd_kernel.features.tables.nodes._helpers.times import (
+    parse_durations,
+    parse_times,
+    plain_clocks,
+)
 
 
 def key_kind(values: Any) -> str:
@@ -38,11 +47,25 @@ def key_kind(values: Any) -> str:
     return "date" if "date" in kind else "text" if kind.startswith(("string", "mixed")) else kind
 
 
+def has_clocks(values: Any) -> bool:
+    """Return whether a column holds times of day, also as text."""
+    kind = key_kind(values)
+    return kind == "time" or (kind == "text" and is_clock_text(values))
+
+
 def trim_zeros(texts: Any) -> Any:
     """Return numeric strings in their shortest form: 007 and 7.0 become 7."""
     short = texts.str.replace(r"^\+?(-?)0*(\d)", r"\1\2", regex=True)
     short = short.str.replace(r"(\.\d*?)0*$", r"\1", regex=True).str.removesuffix(".")
     return texts.mask(texts.str.fullmatch(r"[-+]?\d+(?:\.\d*)?", na=False), short)
+
+
+def clock_keys(texts: Any) -> Any:
+    """Return strings in which 9:30, 09:30:00 and 9:30 AM are spelled alike."""
+    if not texts.str.contains(":", regex=False).any():
+        return texts
+    short = plain_clocks(texts).str.replace(r"^0(\d)", r"\1", regex=True)
+    return texts.mask(texts.str.fullmatch(CLOCK, na=False), short)
 
 
 def key_text(values: Any, ignore: Any = ()) -> Any:
@@ -56,7 +79,7 @@ def key_text(values: Any, ignore: Any = ()) -> Any:
         texts = texts.mask(texts.isin([""]))
     if "case" in ignore:
         texts = texts.str.casefold()
-    return trim_zeros(texts) if "type" in ignore else texts
+    return clock_keys(trim_zeros(texts)) if "type" in ignore else texts
 
 
 def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
@@ -190,6 +213,8 @@ def join_nearest(left: Any, right: Any, on: list[str], ignore: Any = (), **optio
     for at, point in enumerate(() if is_long else points):
         if key_kind(point) == "duration":
             points[at] = point.astype("timedelta64[ns]")
+        elif has_clocks(point):
+            points[at] = parse_durations(spell_cells(point)).astype("timedelta64[ns]")
         elif point.dtype.kind in "OU":
             is_numeric = (
                 key_kind(point) != "date"
@@ -248,6 +273,8 @@ def nearest_positions(sides: list[Any], **options: Any) -> Any:
 
 __all__ = (
     "add_matches",
+    "clock_keys",
+    "has_clocks",
     "has_match",
     "join_nearest",
     "join_rows",

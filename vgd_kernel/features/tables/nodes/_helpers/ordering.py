@@ -189,15 +189,18 @@ def ranks_by_row(ranks: Any, codes: Any, index: Any) -> Any:
 
 
 def sorts_as_words(distinct: Any) -> bool:
-    """Return whether pandas puts some strings in the order of a dictionary."""
+    """Return whether pandas puts some strings in the order that "sort rows" would."""
     words = pd.Series(distinct, dtype="string").dropna()
+    are_padded = words.str.len().nunique() == 1 and words.str.isdigit().all()
+    if not are_padded and matching_share(words, r"\W*\d.*") >= 0.5:
+        return False
     letters = "".join(words.tolist())
     is_plain = letters.isascii() and letters == letters.lower()
     return is_plain or bool(base_letters(words.sort_values()).is_monotonic_increasing)
 
 
 def sort_groups(table: Any, keys: list[str], text_keys: list[str], rank: Any) -> Any:
-    """Sort groups again if the order of pandas is not that of a dictionary."""
+    """Sort groups again if the order of pandas is not that of "sort rows"."""
     if all(sorts_as_words(plain_keys(table[key]).unique()) for key in text_keys):
         return table
     return table.sort_values(
@@ -208,10 +211,10 @@ def sort_groups(table: Any, keys: list[str], text_keys: list[str], rank: Any) ->
     )
 
 
-def sort_headings(table: Any) -> Any:
-    """Put the columns in dictionary order."""
-    letters = base_letters(pd.Series(table.columns, dtype="string"))
-    return table.take(letters.sort_values(kind="stable").index, axis=1)
+def sort_headings(table: Any, rank: Any = base_letters) -> Any:
+    """Sort the columns by their names."""
+    ranks = rank(pd.Series(table.columns, dtype="string"))
+    return table.take(ranks.sort_values(kind="stable").index, axis=1)
 
 
 def comparable_text(values: Any) -> Any:

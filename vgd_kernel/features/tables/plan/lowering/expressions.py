@@ -50,6 +50,7 @@ from vgd_kernel.model.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
+_MAX_REPEATS = 2
 _EXACT_WITH_FLOATS = ("as_decimals(round_", "round_quotient(")
 _NEEDS_ALL = "It uses a conversion or function that depends on all values of a column."
 
@@ -124,6 +125,10 @@ class Translator:
         is_needless = not np.ndim(term.value) or term.raw.meta.is_column()
         if not self._has_stages or is_needless or is_strings(pd.Series(term.value)):
             return term
+        first, *others = term.raw.meta.root_names() or [""]
+        is_of_dates = first in self._probe and self._probe[first].dtype.kind == "M"
+        if is_of_dates and {*others} <= {first} and len(others) < _MAX_REPEATS:
+            return term  # a filter on it may skip partitions
         name = f"{HIDDEN}stage {len(self._stages)}"
         self._stages.append(term.raw.alias(name))
         return replace(term, source=pl.col(name))
@@ -216,7 +221,8 @@ class Translator:
                 code = f"{name}({TABLE}['0'], {', '.join(map(ast.unparse, rest))})"
                 return self._parsed(code, self.term(column), value)
             case ast.Compare(left, [sign], [right]):
-                return compare(sign, self.term(left), self.term(right), value)
+                sides = self.term(left), self._bound(right)
+                return compare(sign, *sides, value)
             case ast.BinOp(left, sign, right):
                 return self._calculate(sign, self.term(left), self.term(right), value)
             case ast.UnaryOp(ast.Invert(), operand):
@@ -235,6 +241,17 @@ class Translator:
             case ast.Call(ast.Attribute(claim, "fillna"), [ast.Constant(False)]):
                 return Term(value, self.term(claim).raw, null_is_false=True)
         return self._method(node, value)
+
+    def _bound(self, node: ast.expr) -> Term:
+        """Like `term`, but a calculated date that is the same in all rows becomes a constant."""
+        value, code = self.value(node), ast.unparse(node)
+        is_date = isinstance(value, pd.Series) and value.dtype.kind == "M" and not value.hasnans
+        if is_date and f"{TABLE}[" not in code:
+            translator = Translator(self._probe)
+            translator.term(node)
+            if translator.is_row_wise and value.iloc[0].year >= 100:  # earlier ones get a warning
+                return Term(value.iloc[0])
+        return self.term(node)
 
     def _is_loose(self, node: ast.expr) -> bool:
         """Return whether decimals have as many places as some floats, which no column can hold."""

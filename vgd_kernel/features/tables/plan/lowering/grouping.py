@@ -30,6 +30,7 @@ from vgd_kernel.features.tables.plan.lowering.ordering import (
     may_be_number,
     sort_distinct,
     sort_key,
+    spells_times_alike,
     with_text_ranks,
 )
 from vgd_kernel.features.tables.plan.lowering.query import (
@@ -204,7 +205,12 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         for x in names
     ]
     query = Query(
-        lambda table: table.select(*shown, *columns), [query], "order", reads=None, renumbers=True
+        lambda table: table.select(*shown, *columns),
+        [query],
+        "order",
+        reads=None,
+        renumbers=True,
+        checks=[spells_times_alike(name) for name in names if is_text(probe[name])],
     )
     query = fitted_sums(query, sums) if sums else query
     return _in_key_order(query, probe, names) if names else query

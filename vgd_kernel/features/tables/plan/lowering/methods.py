@@ -226,7 +226,7 @@ IN_BATCHES = frozenset(
     add_days add_months compare_exactly decimal_math float_divmod key_text number_text round_decimal
     day_spans decimal_remainder is_among make_dates padded_decimals period_start spell_cells
     as_decimals as_timestamps compare_clock decimal_abs decimal_floats number_units
-    round_down round_quotient round_up text_by_row
+    round_down round_quotient round_up text_by_row clock_keys
     """.split()  # noqa: SIM905 - a list would take a line for each
 )
 """Row-wise methods and helpers that polars lacks or does differently: pandas runs each batch."""

@@ -9,6 +9,7 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import (
     INTEGER_TEXT,
+    respelled_times,
     text_order_warning,
     unclear_date,
     unclear_dates_warning,
@@ -49,7 +50,7 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
         is_date = pl.col(name).str.contains(rf"^\s*{unclear_date(is_compared=is_compared)}\s*$")
         is_integer = pl.col(name).str.contains(f"^{INTEGER_TEXT}$")
-        lengths = pl.when(is_integer).then(pl.col(name).str.len_bytes())
+        lengths = pl.when(is_integer).then(pl.col(name).str.len_chars())
         return table.select(
             rows=(may_be_number(pl.col(name)) | is_date).sum(),
             dates=is_date.sum(),
@@ -73,6 +74,15 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
         return warnings
 
     return Check(measure, judge)
+
+
+def spells_times_alike(name: str) -> Check:
+    """Return the check for `respelled_times` in an operation's result."""
+    may_be_time = pl.col(name).str.contains("^[-+]?[0-9]+:")
+    return Check(
+        lambda table, _: table.select(name).filter(may_be_time).unique(),
+        lambda x: respelled_times(name, x.rows[name].to_pandas()) if x.rows.height else [],
+    )
 
 
 def sort_key(probe: pd.DataFrame, name: str) -> pl.Expr:
