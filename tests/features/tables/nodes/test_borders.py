@@ -1265,6 +1265,6 @@ def test_two_spellings_of_a_time_are_reported(is_streamed, other):
 
 def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_streamed):
     table = source(slot=["9:30-10:00", "10:00-10:30"], n=[1, None]).sort_rows("slot")
-    log = outcome(table.add_column("r", "running_sum(n)"))[1]
+    log = outcome(table.add_column("r", "100 - running_sum(n)"))[1]
     assert "ordered as text" in log
     assert "running_sum is empty" in log

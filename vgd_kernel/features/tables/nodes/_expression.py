@@ -107,6 +107,8 @@ def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value
         _warn_of_quoted_names(scope, syntax.parts)
     if _is_operator(syntax, "and"):
         _warn_of_cut_days(scope, syntax.parts)
+    if _is_operator(syntax, "+", "-"):
+        _warn_of_empty_balances(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
         if value.is_decimal and syntax.value in ROUNDINGS:
@@ -144,6 +146,15 @@ def _operands(scope: Scope, syntax: Syntax, *, is_rounded: bool) -> list[Value]:
         parts.append(value_of(scope, branch, is_rounded=is_rounded))
         scope.conditions.pop()
     return parts
+
+
+def _warn_of_empty_balances(scope: Scope, terms: Sequence[Syntax]) -> None:
+    """Warn if a running sum empties a balance, as with credits and debits in separate rows."""
+    for term in (x for x in terms if (x.form, x.value) == ("call", "running_sum")):
+        scope.table.warn_if(
+            f"{scope.series(value_of(scope, term.parts[0])).within()}.isna()",
+            "running_sum is empty in rows without a value. To count 0, use coalesce(…, 0).",
+        )
 
 
 def _warn_of_quoted_names(scope: Scope, constants: Sequence[Syntax]) -> None:

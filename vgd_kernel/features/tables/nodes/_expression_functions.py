@@ -189,9 +189,6 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             codes[0] = f"expect_negatable({codes[0]})"
     if name in ("mean", "median", "std") and _lacks_values(scope, codes[0], 1 + (name == "std")):
         return Value(f'column_summary({codes[0]}, "{name}")', kind)
-    if name == "running_sum":
-        warning = "running_sum is empty in rows without a value. To count 0, use coalesce(…, 0)."
-        scope.table.warn_if(f"{scope.series(arguments[0]).within()}.isna()", warning)
     code = template.format(*codes, table=scope.table)
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
@@ -509,7 +506,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("mean(number)", "The average of the whole column.", "number", "column_mean({0})", True),
     _F("median(number)", "The median of the whole column.", "number", "column_median({0})", True),
     _F("std(number)", "The column's standard deviation.", "number", "{0}.std()", True),
-    _F("running_sum(number)", "The cumulative sum up to this row.", "number",
+    _F("running_sum(number)", "The sum up to this row; missing where the value is.", "number",
        "column_sum({0}, running=True)"),
     _F("rank(number)", "The rank; the largest value is 1.", "number",
        "keep_integers(column_rank({0}))"),
