@@ -178,7 +178,7 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
 
 
 def _share_seconds(moments: pd.Series[Any]) -> bool:
-    return moments.dt.strftime("%Y%m%d%H%M%S%z").nunique() < moments.nunique()
+    return bool(moments.dt.strftime("%Y%m%d%H%M%S%z").nunique() < moments.nunique())
 
 
 def _decimal_pattern(column: pd.Series[Any]) -> str:
