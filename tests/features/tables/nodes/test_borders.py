@@ -1268,3 +1268,21 @@ def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_strea
     log = outcome(table.add_column("r", "100 - running_sum(n)"))[1]
     assert "ordered as text" in log
     assert "running_sum is empty" in log
+
+
+@pytest.mark.parametrize("late", ["6pm", "6:00\u202fPM", "6:00\xa0p.m."])
+def test_times_have_their_value_in_all_usual_spellings(is_streamed, late):
+    slots = ["7am", "10:15 a.m.", late]
+    assert outcome(source(s=slots[::-1]).sort_rows("s"))[0]["s"].to_pylist() == slots
+    for bound in ("17:00", "5 PM"):
+        table = source(s=[*slots, "9:00-10:00", "18:00-19:00"]).filter_rows(f"s >= '{bound}'")
+        assert outcome(table)[0]["s"].to_pylist() == [late, "18:00-19:00"]
+    ranges = source(s=[f"5-{late}"]).filter_rows("s > '9:00'")
+    assert "Ranges of times" in outcome(ranges)[1]
+
+
+@pytest.mark.parametrize("key", ["9:30", datetime.timedelta(hours=9.5)])
+def test_a_time_key_joins_text_and_durations(is_streamed, key):
+    table = source(k=[datetime.time(9, 30), datetime.time(10)])
+    rates = table.flow.notebook_variable(pd.DataFrame({"k": [key], "n": [1]}))
+    assert outcome(table.join_tables(rates, on="k"))[0]["n"].to_pylist() == [1, None]

@@ -31,6 +31,7 @@ _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
 INTEGER_TEXT = "[1-9][0-9]*(?::[0-5][0-9])*(?: ?[-–] ?[0-9:]+| ?[AaPp][Mm])?"
+MAY_BE_TIME = "^[-+]?[0-9]+(?::|.?[AaPp][.Mm])"
 LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 TWO_DIGIT_YEARS = (
@@ -164,7 +165,7 @@ def clock_warning(name: str) -> str:
 def respelled_times(name: str, keys: pd.Series[Any]) -> list[str]:
     """Return the `clock_warning` if it applies to some keys."""
     texts = keys.astype("string")
-    times = texts[texts.str.contains(":", regex=False, na=False)].drop_duplicates()
+    times = texts[texts.str.contains(MAY_BE_TIME, na=False)].drop_duplicates()
     return [clock_warning(name)] * bool(functions()["clock_keys"](times).duplicated().any())
 
 

@@ -364,6 +364,10 @@ def _warn_of_text_order(scope: Scope, left: Value, right: Value) -> None:
         return
     warning = "Dates or times are compared as text. Convert both sides with date(…) or duration(…)."
     if _is_typed_time(left, right):
+        scope.table.warn_if(
+            _starts_like(scope, left, "[0-9][^-–]{0,9}[-–][ 0-9:.]{1,7}.?[AaPp][.Mm]"),
+            'Ranges of times are compared as text. Split off their start with "dates and text".',
+        )
         advice = "Compare hour(…) instead."
         scope.table.warn_if(
             _starts_like(scope, left, _ISO_DAY),

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
+    MAY_BE_TIME,
     dates,
     formats_differ,
     looks_like_numbers,
@@ -434,6 +436,9 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
     kinds = {left.kind(name), right.kind(other)}
     if (len(kinds) == 1 and kinds != {"date"}) or not first.count() or not second.count():
         return
+    are_times = (x.dtype.kind == "m" or functions()["has_clocks"](x) for x in (first, second))
+    if "other" in kinds and all(are_times):
+        return
     if kinds in ({"date"}, {"date", "text"}):  # the conversion reports invalid dates
         scopes = (Scope(left, "keys"), name), (Scope(right, "keys"), other)
         sides = [scope.to("date", scope.column(key, None)) for scope, key in scopes]
@@ -491,8 +496,8 @@ def _may_be_near(unmatched: pd.Series[Any], right_keys: pd.Series[Any]) -> bool:
 
     def outline(key: object) -> str:
         text = "".join(str(key).split()).casefold()
-        if text.lstrip("+-").partition(":")[0].isdigit() and ":" in text:
-            return text.partition(":")[2][:2]  # the minutes of a time
+        if re.match(MAY_BE_TIME, text):
+            return ":"
         return text.strip("+-0.") if text.lstrip("+-")[:1].isdigit() else text
 
     outlines = set(map(outline, unmatched.unique().tolist()))

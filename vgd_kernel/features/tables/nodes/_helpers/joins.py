@@ -62,7 +62,7 @@ def trim_zeros(texts: Any) -> Any:
 
 def clock_keys(texts: Any) -> Any:
     """Return strings in which 9:30, 09:30:00 and 9:30 AM are spelled alike."""
-    if not texts.str.contains(":", regex=False).any():
+    if not texts.str.contains(r"^[-+]?\d+(?::|.?[AaPp])").any():
         return texts
     short = plain_clocks(texts).str.replace(r"^0(\d)", r"\1", regex=True)
     return texts.mask(texts.str.fullmatch(CLOCK, na=False), short)
@@ -106,6 +106,8 @@ def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
         if any(each.dt.tz is None for each in pair):
             return [each.dt.tz_localize(None) for each in pair]
         return [each.dt.tz_convert(pair[0].dt.tz) for each in pair]
+    if kinds in ({"time", "text"}, {"time", "duration"}):
+        return [parse_durations(spell_cells(each)).astype("timedelta64[ns]") for each in pair]
     if kinds == {"duration"}:
         return [each.astype("timedelta64[ns]") for each in pair]
     pair = list(map(widen_floats, pair, pair[::-1]))

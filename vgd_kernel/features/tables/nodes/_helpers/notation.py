@@ -13,8 +13,9 @@ from vgd_kernel.features.tables.nodes._helpers.gaps import parse_numbers
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 
 UNIT = r"R\$|US\$|[€$£¥₹₽₺₩%]|CHF|EUR|USD|GBP|PLN|SEK|NOK|DKK|kr\.?|zł|Kč"
-CLOCK = r"[-+]?\d+:[0-5]\d(?::[0-5]\d(?:\.\d+)?)?(?: ?[AaPp][Mm])?"
 SPACES = " \xa0\u202f\u2009"
+HALF_DAY = rf"[{SPACES}]?[AaPp]\.?[Mm]\.?"
+CLOCK = rf"(?:[-+]?\d+:[0-5]\d(?::[0-5]\d(?:\.\d+)?)?(?:{HALF_DAY})?|(?:0?[1-9]|1[0-2]){HALF_DAY})"
 GROUPING = f"'’{SPACES}"
 BARE_STEPS = (
     ("[−–]", "-"),

@@ -22,7 +22,11 @@ from vgd_kernel.features.tables.nodes._helpers.notation import (
     plain_numbers,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import plain_keys
-from vgd_kernel.features.tables.nodes._helpers.times import parse_durations, parse_times
+from vgd_kernel.features.tables.nodes._helpers.times import (
+    parse_durations,
+    parse_times,
+    plain_clocks,
+)
 
 NUMERAL = r"[-+]?(?:\d+\.?\d*|\.\d+|\d+,(?:\d{1,2}|\d{4,})|0,\d+)(?:[eE][-+]?\d+)?"
 
@@ -101,8 +105,11 @@ def compare_clock(values: Any, sign: str, *times: str) -> Any:
     spans = parse_durations(texts)
     is_text = spans.isna().to_numpy() & texts.str.match(r"\d").to_numpy(bool)
     claims = np.zeros(len(texts), bool)
+    texts = texts.str.replace(r"^(\d:)", r"0\1", regex=True)
     for time, span in zip(times, parse_durations(pd.Series(times)), strict=True):
-        as_text = apply_operator(texts, sign, time).to_numpy(bool)
+        hours, _, rest = plain_clocks(pd.Series([time]))[0].partition(":")
+        padded = f"{hours:0>2}:{rest.removesuffix(':00')}"
+        as_text = apply_operator(texts, sign, padded).to_numpy(bool)
         claims |= np.where(is_text, as_text, apply_operator(spans, sign, span))
     return pd.Series(np.append(claims, sign == "!=")[codes], values.index)
 

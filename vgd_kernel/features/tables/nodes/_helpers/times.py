@@ -106,13 +106,13 @@ def expect_format(texts: Any, format: str, unread: int) -> Any:
 
 
 def plain_clocks(texts: Any) -> Any:
-    """Rewrite +7:30 and 7:30 PM as 7:30:00 and 19:30:00."""
+    """Rewrite +7:30 and 7 p.m. as 7:30:00 and 19:00:00."""
 
     def without_half(match: Any) -> str:
-        return f"{int(match[1]) % 12 + 12 * (match[3] in 'Pp')}{match[2]}"
+        return f"{int(match[1]) % 12 + 12 * (match[3] in 'Pp')}{match[2] or ':00'}"
 
-    if texts.str.contains("[AaPp][Mm]$", na=False).any():
-        pattern = r"^(0?\d|1[0-2])(:[\d:.]+)\s?([AaPp])[Mm]$"
+    if texts.str.contains(r"[AaPp]\.?[Mm]\.?$", na=False).any():
+        pattern = r"^(0?\d|1[0-2])(:[\d:.]+)?\s?([AaPp])\.?[Mm]\.?$"
         texts = texts.str.replace(pattern, without_half, regex=True)
     texts = texts.str.replace(r"^\+(\d+:)", r"\1", regex=True)
     return texts.str.replace(r"^(-?\d+:\d\d)$", r"\1:00", regex=True)

@@ -9,6 +9,7 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import (
     INTEGER_TEXT,
+    MAY_BE_TIME,
     respelled_times,
     text_order_warning,
     unclear_date,
@@ -78,7 +79,7 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
 
 def spells_times_alike(name: str) -> Check:
     """Return the check for `respelled_times` in an operation's result."""
-    may_be_time = pl.col(name).str.contains("^[-+]?[0-9]+:")
+    may_be_time = pl.col(name).str.contains(MAY_BE_TIME)
     return Check(
         lambda table, _: table.select(name).filter(may_be_time).unique(),
         lambda x: respelled_times(name, x.rows[name].to_pandas()) if x.rows.height else [],
