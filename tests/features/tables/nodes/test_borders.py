@@ -1286,3 +1286,39 @@ def test_a_time_key_joins_text_and_durations(is_streamed, key):
     table = source(k=[datetime.time(9, 30), datetime.time(10)])
     rates = table.flow.notebook_variable(pd.DataFrame({"k": [key], "n": [1]}))
     assert outcome(table.join_tables(rates, on="k"))[0]["n"].to_pylist() == [1, None]
+
+
+@pytest.mark.parametrize(
+    ("formula", "expected"),
+    [
+        ("round((at - due) * 1440)", 2130),
+        ("hours(start)", 9.5),
+        ("due + start", pd.Timestamp("2024-03-30 09:30")),
+        ("start > '9:00'", True),
+        ("coalesce(lag, '1h')", pd.Timedelta(1001)),
+        ("if(n < 0, '1h', lag)", pd.Timedelta(1001)),
+        ("lag > '1us'", True),
+    ],
+)
+def test_times_of_different_types_and_units_are_streamed(is_streamed, formula, expected):
+    table = source(
+        at=[pd.Timestamp("2024-03-31 11:30")],
+        due=[datetime.date(2024, 3, 30)],
+        start=[datetime.time(9, 30)],
+        lag=pa.array([1001], "duration[ns]"),
+        n=[1],
+    )
+    result, log = outcome(table.add_column("x", formula).sort_rows("start"))
+    assert (result["x"].to_pylist(), log) == ([expected], "")
+
+
+@pytest.mark.parametrize("term", ["n", "duration(n)", "n * duration('1min')"])
+def test_a_column_that_is_added_to_a_time_as_days_is_reported(is_streamed, term):
+    _, log = outcome(source(t=[datetime.time(9)], n=[45]).add_column("x", f"t + {term}"))
+    assert ("duration in days" in log) == (term == "n")
+
+
+def test_times_of_day_have_an_average(is_streamed):
+    table = source(t=[datetime.time(9), None, datetime.time(10)])
+    result, _ = outcome(table.group_rows(x=col("t").mean()))
+    assert result["x"].to_pylist() == [datetime.timedelta(hours=9.5)]

@@ -673,7 +673,8 @@ def time_values(table: Table, name: str, kind: str, field: str) -> str:
 
 
 def looks_like_durations(table: Table, name: str) -> bool:
-    """Return whether a text column mostly holds values such as 7:30."""
-    if table.frame is None or table.kind(name) != "text":
+    """Return whether a column holds times of day, or mostly text such as 7:30."""
+    if table.frame is None or table.kind(name) not in ("text", "other"):
         return False
-    return bool(functions()["is_clock_text"](table.frame[name]))
+    test = "is_clock_text" if table.kind(name) == "text" else "is_time_of_day"
+    return bool(functions()[test](table.frame[name]))

@@ -12,7 +12,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     has_lists,
     has_mixed_codes,
-    looks_like_durations,
     warn_of_merging,
     warn_of_rounding,
     warn_of_unsure_zone,
@@ -162,7 +161,7 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             template = "decimal_abs({0})" if name == "abs" else template
         elif name == "length" and first.column and has_lists(scope.table, first.column):
             first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
-        elif name in ("hour", "minute") and _is_time_of_day(scope, first):
+        elif name in ("hour", "minute") and scope.holds_times(first):
             first = Value(f"(pd.Timestamp(0) + {scope.to('duration', first).code})", "date")
         elif name == "rank" and first.is_decimal:
             first = Value(scope.decimals(first), "number")
@@ -193,13 +192,6 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
-
-
-def _is_time_of_day(scope: Scope, value: Value) -> bool:
-    """Return whether a value holds times of day; files such as CSV have them as text."""
-    return scope.is_clock(value) or (
-        value.column is not None and looks_like_durations(scope.table, value.column)
-    )
 
 
 def _lacks_values(scope: Scope, code: str, least: int = 1) -> bool:
@@ -465,6 +457,8 @@ def _converter(kind: Kind, template: str) -> Write:
                 warn_of_rounding(table, value.code)
             cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
             return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
+        if (value.kind, kind) == ("number", "duration"):  # stated, so it needs no warning
+            value = replace(scope.to("number", value), column=None)
         return replace(scope.to(kind, value), column=None, is_day=False, order=())
 
     return write
@@ -555,7 +549,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
        "keep_integers({0}.dt.isocalendar().year)"),
     _F("add_months(date, months)", "Adds months; January 31 plus 1 is the end of February.",
        "date", _add_months),
-    _F("duration(text)", 'Parses text such as "7:30" or "90min" as a duration.', "duration",
+    _F("duration(text)", 'Parses text such as "7:30" or "90min"; a number is days.', "duration",
        _converter("duration", "parse_durations({})")),
     _F("hours(duration)", "A duration in hours: 7:30 is 7.5.", "number",
        "({0}.dt.total_seconds() / 3600)"),

@@ -23,7 +23,11 @@ def in_common_type(scope: Scope, values: Sequence[Value], kind: Kind | None = No
         same = [Value(scope.decimals(value), "number", is_decimal=True) for value in values]
     else:
         same = [scope.to(kind, value) for value in values] if kind else list(values)
-        if table.frame is None or (target := common_kind(same)) not in ("number", "date"):
+        if table.frame is None or (target := common_kind(same)) not in (
+            "number",
+            "date",
+            "duration",
+        ):
             return scope.alike(*same)
         same = [scope.to(target, value) for value in same]
     parts = [evaluate(scope.series(value).code, {table.name: table.frame}) for value in same]
@@ -77,7 +81,7 @@ def _warn_of_codes(table: Table, values: Sequence[Value], parts: Sequence[Any]) 
     """Warn of text columns whose different values are equal as numbers."""
     advice = "To keep it as text, put the other values in quotes or in text(…)."
     for value, part in zip(values, parts, strict=True):
-        name, is_converted = value.column, value.kind == "text" and part.dtype.kind != "M"
+        name, is_converted = value.column, value.kind == "text" and part.dtype.kind not in "Mm"
         if name and is_converted and table.frame is not None:
             cells = table.frame[name][part.notna()]
             if functions()["has_codes"](cells) or cells.nunique() > part.nunique():

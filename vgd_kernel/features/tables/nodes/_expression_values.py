@@ -202,13 +202,16 @@ class Scope:
 
     def is_clock(self, value: Value) -> bool:
         """Return whether a value holds times of day, which calculate as durations from midnight."""
-        import pandas as pd
-
         if value.kind != "other" or (frame := self.table.frame) is None:
             return False
         cells = evaluate(self.series(value).code, {self.table.name: frame})
-        is_typed = cells.dtype.name.startswith(("time32", "time64"))
-        return is_typed or pd.api.types.infer_dtype(cells) == "time"
+        return bool(functions()["is_time_of_day"](cells))
+
+    def holds_times(self, value: Value) -> bool:
+        """Like `is_clock`, but also for a column that has them as text, as CSV files do."""
+        if value.column is None:
+            return self.is_clock(value)
+        return _columns.looks_like_durations(self.table, value.column)
 
     def may_be_empty(self, value: Value) -> bool:
         """Return whether a value that is used as a boolean can also be missing."""
@@ -224,12 +227,10 @@ class Scope:
 
     def as_time(self, value: Value) -> Value:
         """Parse a text column of dates or durations; return other values unchanged."""
-        if self.is_clock(value):
+        if self.holds_times(value):
             return self._duration(value)
         if value.kind != "text" or value.column is None or self.table.frame is None:
             return value
-        if _columns.looks_like_durations(self.table, value.column):
-            return self._duration(value)
         kind = functions()["order_kind"](self.table.frame[value.column])
         return self.to(kind, value) if kind == "date" else value
 
@@ -361,6 +362,11 @@ class Scope:
                     f"The number {value.constant} is used as a duration in days. For hours, "
                     f'write "{value.constant}h".'
                 )
+            elif value.column:
+                self.table.warn(
+                    f'Column "{value.column}" is used as a duration in days. To state its unit, '
+                    'multiply it by duration("1min"), duration("1h") or duration("1d").'
+                )
             days = self.to("number", value).within()
             code = f'pd.to_timedelta(np.round({days} * 864e8), unit="us")'
         elif value.kind == "text":
@@ -369,8 +375,7 @@ class Scope:
                 advice = _ADVICE["duration"]
                 _columns.converted(self.table, value.column, code, "duration", advice, self.field)
         elif self.is_clock(value):
-            code = f'pd.to_timedelta(spell_cells({self.series(value).code})).astype("m8[us]")'
-            return Value(code, "duration", span=value.span)
+            return Value(f"since_midnight({self.series(value).code})", "duration", span=value.span)
         elif value.kind in ("duration", "unknown"):
             code, frame = f"pd.to_timedelta({value.code})", self.table.frame
             if frame is not None and value.column and "pyarrow" in frame[value.column].dtype.name:

@@ -79,6 +79,22 @@ def as_timestamps(days: Any) -> Any:
     return pd.Series(times, days.index, name=days.name)
 
 
+def is_time_of_day(values: Any) -> bool:
+    """Return whether a column has the type TIME, or such objects."""
+    is_typed = values.dtype.name.startswith(("time32", "time64"))
+    return bool(is_typed or pd.api.types.infer_dtype(values) == "time")
+
+
+def since_midnight(times: Any) -> Any:
+    """Convert times of day to durations."""
+    if not isinstance(times.dtype, pd.ArrowDtype):
+        return pd.to_timedelta(times.astype("string")).astype("m8[us]")
+    import pyarrow as pa
+
+    spans = pa.array(times).cast("time64[us]", safe=False).cast("int64").cast("duration[us]")
+    return pd.Series(spans.to_numpy(zero_copy_only=False), times.index, name=times.name)
+
+
 def epoch_times(numbers: Any, unit: Any, origin: Any = "unix") -> Any:
     """Convert numbers to times. For floats, pandas would choose the precision by the values."""
     if numbers.dtype.kind in "iu":
@@ -237,9 +253,11 @@ __all__ = (
     "fill_periods",
     "in_zone",
     "is_elapsed_period",
+    "is_time_of_day",
     "make_dates",
     "parse_durations",
     "parse_times",
     "period_start",
+    "since_midnight",
     "zone_of",
 )

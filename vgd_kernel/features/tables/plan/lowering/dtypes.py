@@ -5,6 +5,7 @@ from __future__ import annotations
 import pickle
 import re
 from collections.abc import Collection, Mapping, Sequence
+from datetime import time
 from decimal import Decimal
 from functools import lru_cache
 from typing import Any
@@ -52,6 +53,8 @@ def polars_type(dtype: Any) -> pl.DataType | None:
         if zone is not None and zone_name(zone).startswith(("UTC+", "UTC-")):
             return None
         return pl.Duration(unit) if dtype.kind == "m" else pl.Datetime(unit, zone and str(zone))
+    if dtype.name.startswith(("time32", "time64")):
+        return pl.Time()
     return pl.Date() if dtype.name == _DAYS else _NAMED.get(dtype.name.lower())
 
 
@@ -134,6 +137,8 @@ def _made_up(dtype: Any, has_gap: bool) -> pd.Series[Any]:
         values = {"f": numbers + 0.25, "b": numbers % 2 == 1}.get(dtype.kind, numbers)
     elif isinstance(kind := polars_type(dtype), pl.Decimal):
         values = [Decimal(int(each)).scaleb(-kind.scale) for each in numbers]
+    elif kind == pl.Time:
+        values = [time(each, each, each) for each in numbers]
     elif dtype.kind in "Mm":
         values = pd.to_timedelta(numbers * 90_061, unit="s")
         if dtype.kind == "M":

@@ -102,7 +102,7 @@ class Translator:
             NotLowered: There is none.
         """
         term = self._operand(node)
-        if term.formula:
+        if term.formula and not self._may_skip_partitions(term):
             term = self._terms[ast.unparse(node)] = self._staged(term)
         return term
 
@@ -113,9 +113,16 @@ class Translator:
             value = self.value(node)
             term = self._native(node, value) if _uses_table(node) else Term(value)
             if term is None or _is_compound_float(term):
-                term = self._staged(term or self._in_batches(node, value))
+                term = term or self._in_batches(node, value)
+                term = term if self._may_skip_partitions(term) else self._staged(term)
             self._terms[code] = term
         return self._terms[code]
+
+    def _may_skip_partitions(self, term: Term) -> bool:
+        """Return whether a term is a short one of one date column; staging would hide that."""
+        names = term.raw.meta.root_names()
+        is_short = len(names) <= _MAX_REPEATS and len(set(names)) == 1
+        return is_short and names[0] in self._probe and self._probe[names[0]].dtype.kind == "M"
 
     def _staged(self, term: Term) -> Term:
         """Calculate a term once, in a hidden column.
@@ -125,10 +132,6 @@ class Translator:
         is_needless = not np.ndim(term.value) or term.raw.meta.is_column()
         if not self._has_stages or is_needless or is_strings(pd.Series(term.value)):
             return term
-        first, *others = term.raw.meta.root_names() or [""]
-        is_of_dates = first in self._probe and self._probe[first].dtype.kind == "M"
-        if is_of_dates and {*others} <= {first} and len(others) < _MAX_REPEATS:
-            return term  # a filter on it may skip partitions
         name = f"{HIDDEN}stage {len(self._stages)}"
         self._stages.append(term.raw.alias(name))
         return replace(term, source=pl.col(name))
@@ -138,7 +141,7 @@ class Translator:
             case ast.Call(ast.Name(), parts) if any(map(self._is_loose, parts)):
                 return None
             case ast.Subscript(ast.Name(), ast.Constant(str(name))):
-                if kind_of(value) in ("unknown", "other"):
+                if kind_of(value) in ("unknown", "other") and column_type(value) != pl.Time:
                     raise unsupported(name, value.dtype)
                 self.reads.add(name)
                 return Term(value, pl.col(name))
@@ -362,6 +365,8 @@ class Translator:
         if method is None:
             return None
         terms = [self.term(each) for each in arguments]
+        if path == "round_decimal" and terms[0].dtype.kind == "f":
+            terms[0] = self._staged(terms[0])
         named = {str(each.arg): self.term(each.value) for each in keywords}
         try:
             inspect.signature(method).bind(*terms, **named)

@@ -12,6 +12,7 @@ import polars as pl
 from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers
 from vgd_kernel.features.tables.nodes._helpers.decimals import is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.ordering import base_letters
+from vgd_kernel.features.tables.nodes._helpers.times import is_time_of_day
 from vgd_kernel.features.tables.nodes._summaries import Aggregation
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows, aggregations_of
@@ -95,7 +96,7 @@ def _add_counts(counts: pl.Expr) -> pl.Expr:
 
 
 def _numbers(probe: pd.DataFrame, name: str, write: Callable[..., str] = numbers) -> Term:
-    if probe[name].dtype.kind in "Mm" or is_text(probe[name]):
+    if probe[name].dtype.kind in "Mm" or is_text(probe[name]) or is_time_of_day(probe[name]):
         raise unsupported(name, probe[name].dtype)
     return Translator(probe).parse(write(Table(TABLE, probe), name, ""))
 

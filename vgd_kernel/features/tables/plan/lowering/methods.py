@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.plan.lowering.floats import (
     float_sum,
     round_half_up,
 )
-from vgd_kernel.features.tables.plan.lowering.terms import Term, compare, operator_of
+from vgd_kernel.features.tables.plan.lowering.terms import Term, compare, in_one_unit, operator_of
 
 Method = Callable[..., pl.Expr | None]
 
@@ -78,7 +78,8 @@ def _isin(column: Term, items: Term) -> pl.Expr | None:
 
 
 def _where(column: Term, condition: Term, other: Term = _EMPTY) -> pl.Expr:
-    return pl.when(condition.raw).then(column.exact).otherwise(other.exact)
+    then, otherwise = in_one_unit(column, other)
+    return pl.when(condition.raw).then(then).otherwise(otherwise)
 
 
 def _slice(text: Term, start: Term, stop: Term = _EMPTY) -> pl.Expr | None:
@@ -162,7 +163,7 @@ ROW_WISE: dict[str, Method] = {
     "isna": lambda x: x.exact.is_null(),
     "notna": lambda x: x.exact.is_not_null(),
     "isin": _isin,
-    "fillna": lambda x, y: pl.coalesce(x.exact, y.exact),
+    "fillna": lambda x, y: pl.coalesce(in_one_unit(x, y)),
     "where": _where,
     "mask": lambda x, condition, other=_EMPTY: _where(other, condition, x),
     "np.where": lambda condition, then, other: _where(then, condition, other),
@@ -171,6 +172,8 @@ ROW_WISE: dict[str, Method] = {
     "np.sqrt": lambda x: _floats(x).sqrt(),
     "pd.to_datetime": _from_objects("date", lambda dates: dates),
     "parse_times": _from_objects("date", lambda dates: dates),
+    "pd.to_timedelta": lambda x: x.raw if isinstance(x.type, pl.Duration) else None,
+    "since_midnight": lambda x: x.raw.to_physical() // 1000,
     "keep_integers": lambda x: x.exact,
     "nan_as_empty": lambda x: x.raw,
     "allow_gaps": lambda x: x.exact,

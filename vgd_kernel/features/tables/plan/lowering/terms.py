@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import ast
-import datetime
 import operator
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -26,6 +25,7 @@ OPERATORS: dict[type[ast.AST], Callable[[Any, Any], Any]] = {
     ast.Eq: operator.eq, ast.NotEq: operator.ne, ast.Lt: operator.lt, ast.LtE: operator.le,
     ast.Gt: operator.gt, ast.GtE: operator.ge,
 }  # fmt: skip
+_UNITS = ("ms", "us", "ns")
 
 
 @dataclass(frozen=True, slots=True)
@@ -124,10 +124,22 @@ def _comparable(term: Term, other: Term) -> pl.Expr:
     own, others = term.type, other.type
     expression = term.exact if term.null_is_false else term.raw
     if isinstance(own, pl.Datetime) and isinstance(others, pl.Datetime):
-        unit = max(own.time_unit, others.time_unit, key=("ms", "us", "ns").index)
         zone = own.time_zone if own.time_zone == others.time_zone else "UTC"
-        return expression.cast(pl.Datetime(unit, zone))
+        return expression.cast(pl.Datetime(_finest_unit(term, other), zone))
+    if isinstance(own, pl.Duration):
+        return in_one_unit(term, other)[0]
     return expression.cast(pl.Float64) if pl.Float64 in (own, others) else expression
+
+
+def in_one_unit(*terms: Term) -> list[pl.Expr]:
+    """Return `Term.exact`, with times in their finest unit; polars would choose the coarsest."""
+    if not all(x.dtype.kind in "Mm" and hasattr(x.type, "time_unit") for x in terms):
+        return [each.exact for each in terms]
+    return [each.raw.cast(each.type).dt.cast_time_unit(_finest_unit(*terms)) for each in terms]
+
+
+def _finest_unit(*terms: Any) -> Any:
+    return max((each.type.time_unit for each in terms), key=_UNITS.index)
 
 
 def calculate(sign: ast.operator, left: Term, right: Term, value: Any) -> Term | None:
@@ -140,11 +152,7 @@ def calculate(sign: ast.operator, left: Term, right: Term, value: Any) -> Term |
     if kind.is_decimal():
         return None
     if left.type.is_temporal() or right.type.is_temporal():
-        is_fixed = right.source is not None or isinstance(right.value, datetime.timedelta)
-        units = {getattr(each, "time_unit", None) for each in (left.type, right.type, kind)}
-        if is_fixed and len(units) == 1 and left.type != right.type != kind:
-            return Term(value, work(left.raw, right.raw))
-        return None
+        return _calculate_times(sign, left, right, value)
     first, second = left.raw.cast(kind), right.raw.cast(kind)
     if isinstance(sign, ast.Div):
         return Term(value, divide(first, second))
@@ -153,3 +161,20 @@ def calculate(sign: ast.operator, left: Term, right: Term, value: Any) -> Term |
     if isinstance(sign, ast.FloorDiv | ast.Mod) and kind.is_float():
         return None
     return Term(value, work(first, second))
+
+
+def _calculate_times(sign: ast.operator, left: Term, right: Term, value: Any) -> Term | None:
+    kind, work = Term(value).type, OPERATORS[type(sign)]
+    units = {getattr(each.type, "time_unit", None) for each in (left, right)}
+    if None in units:
+        return None
+    unit = _finest_unit(left, right)
+    is_shift = left.type != right.type != kind and len(units) == 1
+    if unit == "ns" and not is_shift:  # pandas reports an overflow, from 292 years on
+        return None
+    first, second = (each.to_physical() for each in in_one_unit(left, right))
+    if isinstance(sign, ast.Div):
+        return Term(value, divide(first.cast(pl.Float64), second.cast(pl.Float64)))
+    if isinstance(sign, ast.Add | ast.Sub) and getattr(kind, "time_unit", None) == unit:
+        return Term(value, work(first, second).cast(kind))
+    return None
