@@ -252,7 +252,7 @@ async def test_nothing_counted_is_lost_by_a_new_revision_or_a_restart_of_the_ser
 
         await service.put("plant", with_more("return None"), kind="flows")
         await until(lambda: service.describe("plant")["running"] == 5)
-        assert service.describe("plant")["reason"] == ""
+        await until(lambda: service.describe("plant")["reason"] == "")  # it may be busy at first
         await more_ticks(service, "plant")
 
         assert has_missed_none(service, "plant")

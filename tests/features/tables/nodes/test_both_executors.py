@@ -1,0 +1,122 @@
+"""Steps give the same types, order and warnings in memory and as a query."""
+
+import math
+from pathlib import Path
+
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+from table_outcomes import outcome, save, source
+
+from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.options import TableError
+
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+
+
+@pytest.mark.parametrize("cell", [pa.MonthDayNano([1, 0, 0]), {}])
+def test_a_type_that_parquet_lacks_is_refused_with_its_column(cell):
+    with pytest.raises(TableError, match='no type for column "odd"'):
+        save(pa.table({"n": [1], "odd": [cell]}).to_pandas(), "o.parquet")
+
+
+@pytest.mark.parametrize(
+    ("formula", "cell"),
+    [("number(s)", "1.5"), ("number(trim(s))", "1.5"), ("s * 2", "1.5"), ("duration(s)", "7:30")],
+)
+def test_parsed_text_has_one_type_with_and_without_values(formula, cell, is_streamed):
+    types = set()
+    for cells in ([cell], [None], []):
+        parquet.write_table(pa.table({"s": pa.array(cells, pa.string())}), "in.parquet")
+        types.add(outcome(Flow().read_table("in.parquet").add_column("r", formula))[0]["r"].type)
+    assert len(types) == 1
+
+
+def test_is_not_true_names_its_equivalent():
+    with pytest.raises(Exception, match="ok != true"):
+        outcome(source(ok=[True]).filter_rows("ok is not true"))
+    result, _ = outcome(source(ok=[True, False, None]).filter_rows("ok != true"))
+    assert result["ok"].to_pylist() == [False, None]
+
+
+@pytest.mark.parametrize(
+    ("cell", "warns"),
+    [("01/31/2024", 1), ("2024-01-31T10:00:00", 1), ("1.234,56", 1), ("2024-01-31", 0), ("12", 0)],
+)
+def test_the_text_of_a_converted_column_gets_a_warning(is_streamed, cell, warns):
+    Path("a.csv").write_text("k;v\n" + f"a;{cell}\n" * 30_000)
+    renamed = Flow().read_table("a.csv").select_columns(renames=[{"column": "v", "to": "w"}])
+    assert outcome(renamed.add_column("x", "left(w, 2)"))[1].count("not as in the file") == warns
+    text = Flow().read_table("a.csv", types={"v": "text"}).add_column("x", "left(v, 2)")
+    assert outcome(text)[0]["x"].unique().to_pylist() == [cell[:2]]
+
+
+def test_checks_in_their_own_pass_give_the_same_result(is_streamed, monkeypatch):
+    def joined():
+        table = source(k=[1, 1, 2, None], n=[1, 2, 3, 4])
+        return outcome(table.join_tables(table.filter_rows("n < 3"), on="k"))
+
+    expected = joined()
+    assert "multiplies rows" in expected[1]
+    monkeypatch.setattr("vgd_kernel.features.tables.plan.lowering.results._SHARED_PASS_ROWS", 0)
+    assert joined() == expected
+
+
+@pytest.mark.parametrize(
+    ("formula", "expected"),
+    [
+        ("starts_with(t, p)", [True, False, False, False]),
+        ("ends_with(t, p)", [False, True, False, False]),
+        ("not contains(t, p)", [False, False, True, True]),
+        ("left(t, length(p))", ["Ab", "x", None, None]),
+        ("right(t, n)", ["", "xy.", None, None]),
+        ("substring(t, n + 2, 1)", ["b", "", None, None]),
+        ("replace(t, p, '-')", ["Abc", "xy-", None, None]),
+        ("hour(at) * 60 + minute(at)", [479, 1230, None, 0]),
+        ("round(1 - 1 / x, 1)", [1.0, 0.7, None, -math.inf]),
+    ],
+)
+def test_functions_take_columns(is_streamed, formula, expected):
+    table = source(
+        t=["Abc", "xy.", None, "z"],
+        p=["aB", ".", "a", None],
+        n=[0, 5, 1, None],
+        x=[math.inf, 3, None, 0],
+        at=["07:59:59", "8:30 PM", None, "00:00"],
+    )
+    assert outcome(table.add_column("r", formula))[0]["r"].to_pylist() == expected
+
+
+def test_an_as_of_join_reports_repeated_keys():
+    rates = pd.DataFrame({"k": [1, 1], "rate": [3, 4]})
+    flow = Flow()
+    left, right = map(flow.notebook_variable, (pd.DataFrame({"k": [2]}), rates))
+    assert "only one of them" in outcome(left.join_tables(right, how="asof", on=["k"]))[1]
+
+
+def test_an_empty_column_can_be_exported():
+    Path("in.csv").write_text("order,closed\n1,\n2,\n")
+    assert "pd.read_csv" in Flow().read_table("in.csv").debug().flow.to_python("pandas")
+
+
+@pytest.mark.parametrize(
+    "keys",
+    [
+        ["9:30 AM", "10:00 AM", "1:00 PM"],
+        ["9", "10", "100"],
+        ["9/30/2023", "10/1/2023", "1/2/2024"],
+    ],
+)
+def test_groups_and_headings_are_ordered_like_sorted_rows(is_streamed, keys):
+    for steps in (lambda x: x, lambda x: x.add_column("r", "running_sum(count)")):
+        result, log = outcome(steps(source(k=keys[::-1]).group_rows("k")))
+        assert (result["k"].to_pylist(), log) == (keys, "")
+    assert outcome(source(k=keys[::-1]).pivot_table(column="k"))[0].column_names == keys
+
+
+def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_streamed):
+    table = source(slot=["9:30-10:00", "10:00-10:30"], n=[1, None]).sort_rows("slot")
+    log = outcome(table.add_column("r", "100 - running_sum(n)"))[1]
+    assert "ordered as text" in log
+    assert "running_sum is empty" in log

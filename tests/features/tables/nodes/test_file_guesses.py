@@ -1,0 +1,248 @@
+"""A reader reports each guess that may change what a file means."""
+
+from pathlib import Path
+
+import openpyxl
+import pandas as pd
+import pyarrow as pa
+import pytest
+from openpyxl.utils.datetime import CALENDAR_MAC_1904
+from pyarrow import parquet
+from table_outcomes import outcome, save, source
+
+from vgd_kernel import Flow
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+
+
+@pytest.mark.parametrize("rows", [1, 30_000])
+def test_a_quoted_empty_string_is_logged_or_kept(is_streamed, rows):
+    filler = "1,word,2\n" * rows
+    Path("t.csv").write_text(f'n,s,k\n{filler}2,"",""\n3,,\n4,"a,"""" b",5\n{filler}')
+    table, log = outcome(Flow().read_table("t.csv"))
+    assert table["s"][rows : rows + 2].to_pylist() == [None, None]
+    assert log.count('Each "" was read as an empty cell') == 1
+    table, log = outcome(Flow().read_table("t.csv", keep_types=True, types={"k": "number"}))
+    assert table["s"][rows : rows + 3].to_pylist() == ["", None, 'a,"" b']
+    assert table["k"][rows : rows + 3].to_pylist() == [None, None, 5]
+    assert "empty" not in log
+
+
+def test_quotes_in_the_header_or_around_a_cell_are_not_logged():
+    assert not read_table(b'"","s","n"\n"1","a ""b""",5\n"2",,6\n', Options()).notes
+
+
+@pytest.mark.parametrize("name", ["in.csv", "in.xlsx"])
+def test_a_header_without_rows_names_the_columns_without_a_type(name):
+    frame = pd.DataFrame(columns=["id", "kg"])
+    (frame.to_csv if name == "in.csv" else frame.to_excel)(name, index=False)
+    table, log = outcome(Flow().read_table(name, types={"kg": float}))
+    assert table["kg"].type == pa.float64()
+    assert 'Without rows, "id" became text' in log
+
+
+def test_an_append_accepts_a_header_with_other_spacing():
+    Path("old.csv").write_text("n,net kg\n1,2\n")
+    outcome(source(n=[3], **{"net  kg": [4]}).write_table("old.csv", append=True))
+    assert Path("old.csv").read_text() == "n,net kg\n1,2\n3,4\n"
+
+
+@pytest.mark.parametrize(
+    ("first", "warns"),
+    [("Ann,", True), ("Ann,NULL", True), ("A-1,open", True), ("id,due", False), ("q1,due", False)],
+)
+def test_a_header_that_resembles_the_rows_gets_a_warning(first, warns):
+    Path("a.csv").write_text(f"{first}\nA-2,2024-01-02\nA-3,2024-01-03\n")
+    assert ("it may be data" in "".join(read_table("a.csv", Options()).warnings)) == warns
+
+
+def test_names_that_differ_in_outer_spaces_are_written():
+    save(pd.DataFrame({"a": [1], "a ": [2]}), "a.parquet")
+    assert parquet.read_table("a.parquet").to_pylist() == [{"a": 1, "a ": 2}]
+
+
+@pytest.mark.parametrize(
+    ("text", "warning"),
+    [
+        ("host,address\nweb,192.168.100.101\ndb,10.168.100.102\n", "IP addresses"),
+        ("app,version\nweb,2024.1.2\ndb,2023.3.4\n", "may hold versions"),
+        ("n,at\n1,2016-12-31 23:59:60\n2,2017-01-01 00:00:00\n", "leap seconds"),
+        ("a,n,\nx,1,\n,,\na,n,p\n" + "y,2,3\n" * 9, "Skipped above"),
+    ],
+)
+def test_doubtful_readings_get_a_warning(text, warning):
+    assert warning in "".join(read_table(text.encode(), Options()).warnings)
+
+
+@pytest.mark.parametrize(("usual", "odd"), [("2024-01-01", "0224-01-15"), ("30:00:00", "7:30")])
+def test_the_place_of_an_odd_cell_changes_nothing(usual, odd):
+    results = set()
+    for place in (0, 33_333):
+        rows = (f"{at},x,{odd if at == place else usual}\n" for at in range(50_000))
+        Path("a.csv").write_text("i,k,v\n" + "".join(rows))
+        reading = read_table("a.csv", Options())
+        results.add((reading.frame["v"].dtype, len(reading.warnings)))
+    assert len(results) == 1
+
+
+def test_merged_numbers_and_negative_times_in_a_workbook_get_a_warning():
+    book = openpyxl.Workbook()
+    book.epoch, sheet = CALENDAR_MAC_1904, book.active
+    for row in (["item", "shipping", "balance"], ["a", 100, -0.25], ["b", None, 0.75]):
+        sheet.append(row)
+    sheet["C2"].number_format = sheet["C3"].number_format = "h:mm"
+    sheet.merge_cells("B2:B3")
+    book.save("a.xlsx")
+    negative, merged = read_table("a.xlsx", Options()).warnings
+    assert "negative time" in negative
+    assert 'Merged numbers in "shipping"' in merged
+
+
+@pytest.mark.parametrize("mask", [r"00000\-0000", "000-00-0000", r"\(000\)\ 000000"])
+def test_a_code_format_keeps_leading_zeros(mask):
+    book = openpyxl.Workbook()
+    for row in (["name", "zip"], ["a", 21341234]):
+        book.active.append(row)
+    book.active["B2"].number_format = mask
+    book.save("a.xlsx")
+    assert read_table("a.xlsx", Options()).frame["zip"].tolist() == ["021341234"]
+
+
+@pytest.mark.parametrize("labels", [range(2), range(2023, 2025), [7, 4]])
+def test_an_unnamed_index_in_parquet_is_logged(labels):
+    pd.DataFrame({"v": [1, 2]}, labels).to_parquet("a.parquet")
+    assert ("unnamed" in "".join(read_table("a.parquet", Options()).notes)) == bool(labels[0])
+
+
+def test_appending_two_currencies_gets_a_warning(is_streamed):
+    for name, unit in (("a.csv", "$"), ("b.csv", "£")):
+        Path(name).write_text(f"k,v\na,{unit}5.00\n", "utf-8")
+    flow = Flow()
+    both = flow.gather(flow.read_table("a.csv"), flow.read_table("b.csv")).append_tables()
+    assert '"v" had the units' in outcome(both)[1]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "level"),
+    [
+        ("k;v\na;10,50\n", 'k,v\nb,"1,200"\n', "warnings"),
+        ("k,v\na,10.50\n", "k;v\nb;1.200\n", "warnings"),
+        ("k,v\na,13/01/2024\n", "k,v\nb,02/03/2024\n", "notes"),
+    ],
+)
+def test_a_notation_that_another_file_decides_is_reported(first, second, level):
+    Path("a.csv").write_text(first)
+    Path("b.csv").write_text(second)
+    assert 'b.csv: Column "v" is ambiguous' in "".join(getattr(read_table(".", Options()), level))
+
+
+@pytest.mark.parametrize("cell", ["1.200 €", "1.20 €"])
+def test_an_amount_with_three_places_gets_a_warning(cell):
+    reading = read_table(f"k,v\na,{cell}\nb,950 €\n".encode(), Options())
+    assert ["thousands" in text for text in reading.warnings] == [True] * ("200" in cell)
+
+
+@pytest.mark.parametrize("rows", [3, 30_001])
+@pytest.mark.parametrize("ending", ["DHL Total,1\nb,1", "Amount due,1", "To pay,SUM", "Totally,1"])
+def test_a_total_with_another_label_gets_a_warning(is_streamed, rows, ending):
+    Path("a.csv").write_text("k,v\n" + "a,1.25\n" * rows + ending.replace("SUM", str(rows * 1.25)))
+    assert outcome(Flow().read_table("a.csv"))[1].count("count values twice") == (
+        "ly" not in ending
+    )
+
+
+@pytest.mark.parametrize(
+    ("cells", "warning"),
+    [
+        (["01.02.03", "02.01.04", "12.05.01"], "may hold codes"),
+        (["2024-03-01 08:00-12:00", "2024-03-01 13:00-17:00"], "range of times"),
+    ],
+)
+def test_codes_and_ranges_that_parse_as_dates_get_a_warning(cells, warning):
+    text = "slot,n\n" + "".join(f"{cell},1\n" for cell in cells)
+    assert warning in "".join(read_table(text.encode(), Options()).warnings)
+
+
+def test_the_units_and_codes_in_number_formats_are_not_lost_silently():
+    book = openpyxl.Workbook()
+    for row in (["w", "code", "fee", "net"], [1, 901.1, 5, "100.50"], [1, 8471.3, 6]):
+        book.active.append(row)
+    formats = {"A2": '0 "kg"', "A3": '0" t"', "B2": "0000.00", "B3": "0000.00", "C2": "0 €"}
+    for cell, format in formats.items():
+        book.active[cell].number_format = format
+    book.active.merge_cells("D2:D3")
+    book.save("a.xlsx")
+    reading = read_table("a.xlsx", Options())
+    assert reading.frame["code"].tolist() == ["0901.10", "8471.30"]
+    assert '"kg", "t"' in reading.warnings[0]
+    assert 'Merged numbers in "net"' in reading.warnings[1]
+    assert "C was read without its unit, €" in "".join(reading.notes)
+
+
+@pytest.mark.parametrize(("other", "warns"), [("€10", True), ("$7", False), ("7", False)])
+def test_converting_several_currencies_to_numbers_warns(is_streamed, other, warns):
+    rules = [{"action": "number", "columns": [name]} for name in "ab"]
+    _, log = outcome(source(a=["$10.50", other, None], b=["1.5"] * 3).clean_table(rules))
+    assert ("several currencies" in log) == warns
+    assert "memory" not in log
+
+
+@pytest.mark.parametrize(("year", "warns"), [(24, False), (39, True), (72, True)])
+def test_a_guessed_century_is_reported(is_streamed, year, warns):
+    reading = read_table(f"d,n\n25/03/{year},1\n14/07/85,2\n".encode(), Options())
+    assert "two-digit" in "".join(reading.warnings if warns else reading.notes)
+    rows = source(d=[f"25/03/{year}"])
+    _, log = outcome(rows.dates_and_text("d", action="read", order="format", format="%d/%m/%y"))
+    assert ("two-digit" in log) == warns
+
+
+def test_a_total_of_times_is_reported():
+    reading = read_table(b"id,name,w\n001,Ann,38:30\n002,Bo,20:15\nTotal,,58:45\n", Options())
+    assert "may be a total" in reading.warnings[0]
+
+
+@pytest.mark.parametrize("count", [1, 200_000])
+@pytest.mark.parametrize(("other", "warns"), [(b"950", True), (b"0.950", False)])
+def test_a_point_that_may_mark_thousands_warns(count, other, warns):
+    reading = read_table(b"id,net\n" + b"a,1.200\nb,%s\n" % other * count, Options())
+    assert ("thousands" in "".join(reading.warnings)) == warns
+
+
+def test_files_with_different_currencies_warn_although_the_type_is_set():
+    for name, sign in zip("ab", "€£", strict=True):
+        Path(f"{name}.csv").write_text(f"id,net\n1,{sign}10\n", encoding="utf-8")
+    [warning] = read_table("*.csv", Options(types={"net": "decimal(8,2)"})).warnings
+    assert "€ in a.csv and £ in b.csv" in warning
+
+
+def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
+    data = b",1001,5,\n,1002,6,\n"
+    assert "outer columns" in "".join(read_table(data, Options(header_row=0)).notes)
+    assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)
+
+
+def test_a_list_of_codes_beside_shorter_ones_is_reported():
+    Path("in.csv").write_text('zone,prefixes\na,"441,442,443"\nb,49\n')
+    assert "may hold lists" in outcome(Flow().read_table("in.csv"))[1]
+
+
+def test_different_units_of_files_and_sheets_are_reported(is_streamed):
+    book = openpyxl.Workbook()
+    for unit in ("kWh", "MWh"):
+        Path(f"{unit}.csv").write_text(f"meter,used\n,{unit}\nA,1.5\nB,2.5\n")
+        sheet = book.create_sheet(unit)
+        sheet.append(["meter", "used"])
+        sheet.append(["A", 1.5])
+        sheet["B2"].number_format = f'0.0 "{unit}"'
+    book.save("in.xlsx")
+    for node in (Flow().read_table("*.csv"), Flow().read_table("in.xlsx", sheet="*")):
+        assert "but only its numbers were read" in outcome(node)[1]
+
+
+@pytest.mark.parametrize("other", ["4006381333931", "4.00639E+12"])
+def test_codes_that_a_spreadsheet_shortened_are_reported(is_streamed, other):
+    rows = f"{other},2\n" * 20_000
+    Path("in.csv").write_text(f"ean,n\n{rows}4.00638E+12,1\n{rows}")
+    assert "may have dropped" in outcome(Flow().read_table("in.csv"))[1]

@@ -1,0 +1,176 @@
+"""Lists, objects and UUIDs keep their values in steps and files."""
+
+import datetime
+from decimal import Decimal
+from pathlib import Path
+
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+from table_outcomes import outcome, save, source
+
+from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.values.table_values import type_name
+
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+
+ITEMS = pa.table({"items": [[{"sku": "a", "n": 2**60 + 1}, {"sku": "b", "n": None}], []]})
+
+
+def test_json_names_the_nested_types_that_it_lacks():
+    table = pa.table({
+        "map": pa.array([[("a", 1)]], pa.map_(pa.string(), pa.int64())),
+        "line": [[{"net": Decimal("1.5"), "due": datetime.date(2024, 1, 1)}]],
+        "plain": [{"a": [1.5], "b": "x", "c": None}],
+    })  # fmt: skip
+    pairs, line = save(from_arrow(table), "o.jsonl")
+    assert '"map" was written as JSON, with maps as lists of pairs' in pairs
+    assert all(word in line for word in ('"line"', "decimal", "date32"))
+
+
+def test_flattened_objects_are_logged():
+    (note,) = read_table(b'[{"n": 1, "o": {"a": 1}}]', Options()).notes
+    assert 'Objects in "o" were flattened' in note
+
+
+@pytest.mark.parametrize("frame", [from_arrow(ITEMS), pd.DataFrame(ITEMS.to_pydict())])
+def test_the_fields_of_split_objects_become_columns(frame):
+    rows = DatesAndTexts(column="items", action="rows").apply(frame)[0]
+    step = DatesAndTexts(column="items", action="columns")
+    assert to_arrow(step.apply(rows[::-1])[0]).to_pydict() == {
+        "items.sku": [None, "b", "a"],
+        "items.n": [None, None, 2**60 + 1],
+    }
+    for wrong in (frame, rows.assign(**{"items.n": 1})):
+        with pytest.raises(ExpressionError, match='column "items'):
+            step.apply(wrong)
+
+
+def test_nested_columns_are_not_called_text():
+    frame = from_arrow(pa.table({"a": [{"n": 1}], "b": [[1]], "c": ["x"]}))
+    for table in (frame, as_objects(frame)):
+        assert [type_name(table[name]) for name in table] == ["object", "list", "text"]
+
+
+def test_maps_are_written_after_a_merge_in_python():
+    def merge(msg):
+        msg["payload"] = msg["payload"].merge(pd.DataFrame({"id": [1, 2, 3]}), on="id")
+        return msg
+
+    kind = pa.map_(pa.string(), pa.int64())
+    maps = pa.array([[("k", 2**60 + 1), ("n", None)], None, []], kind)
+    nested = pa.array([{"m": [("k", 1)]}, None, {"m": None}], pa.struct({"m": kind}))
+    table = pa.table({"id": [1, 2, 3], "map": maps, "nested": nested})
+    parquet.write_table(table, "in.parquet")
+    result, _ = outcome(Flow().read_table("in.parquet").python(merge))
+    assert result.to_pylist() == table.to_pylist()
+    assert result["map"].type == kind
+
+
+def test_lists_are_counted_beside_the_minimum_of_uuids():
+    ids = pa.array([bytes([n]) * 16 for n in (2, 1, 3)], pa.uuid())
+    table = pa.table({"g": [1, 1, 1], "tags": [["a"], ["b"], ["a"]], "id": ids})
+    parquet.write_table(table, "in.parquet")
+    rows = Flow().read_table("in.parquet")
+    result, _ = outcome(rows.group_rows("g", n=col("tags").n_unique(), low=col("id").min()))
+    assert result.to_pylist() == [{"g": 1, "n": 2, "low": "01010101-0101-0101-0101-010101010101"}]
+
+
+def test_a_join_of_uuids_and_text_is_not_called_as_of(is_streamed):
+    ids = source(id=pa.array([bytes(16)], pa.uuid()))
+    parquet.write_table(pa.table({"id": ["00000000-0000-0000-0000-000000000000"]}), "b.parquet")
+    result, log = outcome(ids.join_tables(ids.flow.read_table("b.parquet"), on="id", how="inner"))
+    assert (len(result), "as-of" in log) == (1, False)
+
+
+@pytest.mark.parametrize("suffix", ["csv", "db", "feather", "json", "parquet", "xlsx"])
+def test_uuids_are_written_in_every_format(is_streamed, suffix):
+    node = source(id=pa.array([b"\xab" * 16, None], pa.uuid()), n=[1, 2]).filter_rows("n < 2")
+    [cell] = outcome(node, f"out.{suffix}")[0]["id"].to_pylist()
+    assert str(cell).replace("-", "") == "ab" * 16
+
+
+@pytest.mark.parametrize("nest", [lambda x: [x], lambda x: {"at": x}])
+@pytest.mark.parametrize("zones", [(None, "Asia/Tokyo"), ("UTC", None)])
+def test_an_append_refuses_nested_times_of_another_zone(nest, zones):
+    old, new = (pa.table({"v": [nest(pd.Timestamp("2024-01-01", tz=x))]}) for x in zones)
+    parquet.write_table(old, "a.parquet")
+    with pytest.raises(TableError, match="nested times"):
+        write(from_arrow(new), "a.parquet", Style(appends=True), LocalPublishing(), Options())
+
+
+def test_json_numbers_that_are_read_as_text_keep_their_digits():
+    data = b'[{"fw": 3.1, "n": 3.10}, {"fw": 3.10, "n": 1.5}]'
+    frame = read_table(data, Options(types={"fw": "text"})).frame
+    assert frame.to_dict("list") == {"fw": ["3.1", "3.10"], "n": [3.1, 1.5]}
+
+
+def test_lists_from_json_are_keys_like_those_from_parquet():
+    Path("a.json").write_text('[{"id": 1, "v": ["a"]}, {"id": 1, "v": ["a"]}]')
+    for node in (
+        Flow().read_table("a.json").unique_rows(),
+        Flow().read_table("a.json").group_rows("v"),
+    ):
+        assert outcome(node)[0]["v"].to_pylist() == [["a"]]
+
+
+@pytest.mark.parametrize("orient", ["columns", "split"])
+@pytest.mark.parametrize("labels", [[0, 1], [2023, 2024]])
+def test_row_labels_in_json_are_not_dropped_silently(orient, labels):
+    data = pd.DataFrame({"v": [10, 20]}, labels).to_json(orient=orient).encode()
+    assert ["2024" in x for x in read_table(data, Options()).warnings] == [True] * bool(labels[0])
+
+
+@pytest.mark.parametrize("nest", [lambda x: [x], lambda x: {"at": x}])
+def test_an_append_keeps_the_instants_of_nested_times(nest):
+    cells = [nest(pd.Timestamp("2024-01-01", tz=zone)) for zone in ("UTC", "Asia/Tokyo")]
+    parquet.write_table(pa.table({"v": cells[:1]}), "a.parquet")
+    new = from_arrow(pa.table({"v": cells[1:]}))
+    warnings = write(new, "a.parquet", Style(appends=True), LocalPublishing(), Options())
+    assert "not their local times" in warnings[0]
+    assert parquet.read_table("a.parquet")["v"].to_pylist() == cells
+
+
+@pytest.mark.parametrize("text", ["[ROW, ROW]", "ROW\nROW"])
+def test_a_repeated_json_key_gets_one_warning(text):
+    data = text.replace("ROW", '{"a": 1, "a": 2, "b": 3, "b": 3}').encode()
+    assert ['the key "a"' in x for x in read_table(data, Options()).warnings] == [True]
+
+
+def test_the_schema_of_a_json_table_is_not_its_rows():
+    data = pd.DataFrame({"a": [1], "b": [2]}).to_json(orient="table", index=False).encode()
+    assert read_table(data, Options()).frame.to_dict("list") == {"a": [1], "b": [2]}
+
+
+def test_a_map_is_split_into_columns():
+    maps = pa.array([[("a", 1)], None, [("b", 2)]], pa.map_(pa.string(), pa.int64()))
+    table, _ = outcome(source(m=maps).dates_and_text("m", action="columns"))
+    assert table.to_pydict() == {"m.a": [1, None, None], "m.b": [None, None, 2]}
+
+
+def test_json_text_is_split_into_columns():
+    table, _ = outcome(source(m=['{"a": 1}', None]).dates_and_text("m", action="columns"))
+    assert table.to_pydict() == {"m.a": [1, None]}
+
+
+def test_a_typed_field_that_no_record_has_keeps_its_type():
+    Path("a.jsonl").write_text('{"n": 1}\n')
+    types = {"n": "decimal(9,2)", "due": "day"}
+    table, log = outcome(Flow().read_table("a.jsonl", types=types))
+    assert table.schema.types == [pa.decimal128(9, 2), pa.date32()]
+    assert 'No record has "due"' in log
+
+
+@pytest.mark.parametrize("rows", [3, 300_000])
+def test_an_empty_last_record_is_treated_like_any_other(rows):
+    data = b"a,b\n" + b"x,1\n" * rows + b",\n\n"
+    assert "Skipped as empty" in read_table(data, Options()).warnings[0]
+    assert len(read_table(data, Options(keeps_types=True)).frame) == rows + 1

@@ -1,0 +1,303 @@
+"""Dates, times and durations have their value in every spelling and in both executors."""
+
+import datetime
+from pathlib import Path
+
+import openpyxl
+import pandas as pd
+import pyarrow as pa
+import pytest
+from pyarrow import parquet
+from table_outcomes import outcome, source
+
+from vgd_kernel import Flow, col
+from vgd_kernel.features.tables.nodes._formats.options import Options
+from vgd_kernel.features.tables.nodes._formats.reader import read_table
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.publishing import LocalPublishing
+
+pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
+
+
+@pytest.mark.parametrize("test", ["between", "not between"])
+def test_between_warns_if_midnight_cuts_off_a_day(is_streamed, test):
+    def result(at, **fields):
+        Path("t.csv").write_text("id,at,due\n" + f"1,{at},2024-01-31\n" * 9)
+        table = Flow().read_table("t.csv", **fields)
+        rows, log = outcome(table.filter_rows(f"at {test} '2024-01-01' and due"))
+        assert "memory" not in log
+        return bool(len(rows)) == (test == "between"), 'midnight for "due"' in log
+
+    assert result("2024-01-31 15:00") == (False, True)
+    assert result("2024-01-31 15:00", types={"due": "day"}) == (True, False)
+    assert result("2024-02-01 15:00") == (False, False)
+
+
+@pytest.mark.parametrize("step", [1, -1])
+def test_timestamps_with_and_without_a_zone_keep_their_clock_times(step):
+    texts = ["2024-01-01 10:00:00+02:00", None, "2024-01-01 23:00:00"][::step]
+    cells = pd.Series([x and datetime.datetime.fromisoformat(x) for x in texts], dtype=object)
+    result, log = outcome(Flow().notebook_variable(pd.DataFrame({"at": cells})))
+    assert result["at"].to_pylist() == texts
+    assert 'Column "at" was written as text' in log
+
+
+@pytest.mark.parametrize(
+    "times",
+    [
+        ["2024-06-01T18:00:00+09:00", "2024-06-01T10:00:00-07:00"],
+        ["2024-06-01T02:30:00Z", "2024-06-01T02:30:00.500Z"],
+        ["2024-10-27T02:30:00+02:00", "2024-10-27T02:10:00+01:00"],
+        ["2024-06-01T02:30:00", "2024-06-01 03:00:00"],
+        ["2024-06-01 02:30:00+01", "2024-06-01 03:00:00+01"],
+    ],
+)
+def test_timestamps_as_text_are_ordered_by_their_moments(times, is_streamed):
+    parquet.write_table(pa.table({"at": times[::-1]}), "in.parquet")
+    assert outcome(Flow().read_table("in.parquet").sort_rows("at"))[0]["at"].to_pylist() == times
+    latest, _ = outcome(Flow().read_table("in.parquet").group_rows(at=col("at").max()))
+    assert latest["at"].to_pylist() == times[1:]
+
+
+@pytest.mark.parametrize(
+    "condition",
+    [
+        "at between '2024-01-01' and '2024-01-31'",
+        "at = '2024-01-31'",
+        "at < '2024-01-31 18:00:00'",
+        "at <= '2024-01-31T17:00:00+02:00'",
+    ],
+)
+def test_timestamps_as_text_are_compared_by_value(condition, is_streamed):
+    times = ["2024-01-31T15:00:00Z", "2024-02-01T01:00:00Z"]
+    parquet.write_table(pa.table({"at": times}), "in.parquet")
+    result, _ = outcome(Flow().read_table("in.parquet").filter_rows(condition))
+    assert result["at"].to_pylist() == times[:1]
+
+
+def test_nanoseconds_beside_a_far_date_stay_text():
+    cells = ["2024-01-01 10:00:00.123456789", "9999-12-31 00:00:00"]
+    Path("in.csv").write_text("id,t\n1,{}\n2,{}\n".format(*cells))
+    result, log = outcome(Flow().read_table("in.csv"))
+    assert result["t"].to_pylist() == cells
+    assert '"t" was read as text' in log
+
+
+@pytest.mark.parametrize("test", ["d <= '2024-01-31'", "d in ('2024-01-31')", "iso < d"])
+@pytest.mark.parametrize(
+    ("cells", "warns"),
+    [
+        (["TBA", "TBA", "31.01.2024"], True),
+        (["TBA", "TBA", "2024-01-31 10:00"], True),
+        (["2024-01-31 10:00 CET"], True),
+        (["TBA", "TBA", "2024-01-31"], False),
+    ],
+)
+def test_dates_that_are_compared_as_text_warn_however_few(is_streamed, cells, warns, test):
+    _, log = outcome(source(d=cells, iso=["2024-01-01"] * len(cells)).add_column("x", test))
+    assert log.count('"d" is ordered as text') == warns
+
+
+@pytest.mark.parametrize("item", ["2024-01-31", "2024-01-31T10:00:00"])
+@pytest.mark.parametrize("day", ["{}.01.2024 10:00", "2024-01-{} 10:00"])
+def test_in_finds_the_text_dates_that_are_equal(is_streamed, day, item):
+    node = source(d=[day.format(31), day.format(30), "TBA", None])
+    table, _ = outcome(node.add_column("x", f"d in ('{item}', 'TBA')"))
+    assert table["x"].to_pylist() == [True, False, True, False]
+
+
+def test_an_append_sees_the_date_format_beside_a_word():
+    Path("old.csv").write_text("n,d\n1,20.03.2024\n2,TBA\n")
+    node = source(n=[3], d=[datetime.date(2024, 3, 21)]).write_table("old.csv", append=True)
+    assert "another date format" in outcome(node)[1]
+
+
+def test_a_csv_append_warns_of_times_with_and_without_a_zone():
+    Path("a.csv").write_text("at\n2024-01-01 10:00\n")
+    new = pd.DataFrame({"at": [pd.Timestamp("2024-02-03 10:30Z")]})
+    warnings = write(new, "a.csv", Style(appends=True), LocalPublishing(), Options())
+    assert "with and without a time zone" in "".join(warnings)
+
+
+@pytest.mark.parametrize("formula", ["date(t)", "date(trim(t))"])
+@pytest.mark.parametrize("time", ["00:00:00", "10:00:00"])
+def test_date_warns_of_a_time_in_text(is_streamed, formula, time):
+    node = source(t=["2024-01-30 00:00:00"] * 50 + [f"2024-01-31 {time}"]).add_column("d", formula)
+    assert ("keeps any time" in outcome(node)[1]) == (time[0] == "1")
+
+
+@pytest.mark.parametrize("formula", ["today() - due > 30", "at - due > at", "(at - due) * 24 > 1"])
+def test_an_empty_column_is_subtracted_as_dates_or_days(is_streamed, formula):
+    Path("a.csv").write_text("at,due\n2024-01-31,\n")
+    assert outcome(Flow().read_table("a.csv").add_column("x", formula))[0]["x"].to_pylist() == [
+        False
+    ]
+
+
+@pytest.mark.parametrize(
+    ("order", "number", "time"),
+    [
+        ("seconds", 1743465600, "00:00"),
+        ("seconds", 1743465600.123, "00:00:00.123"),
+        ("milliseconds", 1743465600000.1, "00:00:00.0001"),
+        ("excel", 45748.3333333333, "08:00"),
+    ],
+)
+def test_times_from_numbers_have_no_binary_noise(is_streamed, order, number, time):
+    table, _ = outcome(source(t=[number, None]).dates_and_text("t", action="read", order=order))
+    assert table["t"].to_pylist() == [pd.Timestamp(f"2025-04-01 {time}"), None]
+
+
+@pytest.mark.parametrize("others", [[], ["OFF"] * 5])
+@pytest.mark.parametrize(
+    "times", [["08:00:00", "13:30:00"], ["8:00", "+13:30"], ["8:00 AM", "1:30 pm"]]
+)
+@pytest.mark.parametrize("condition", ['w > "8:00"', 'w = "13:30"', 'w in ("13:30", "x")', "w > v"])
+def test_times_are_compared_by_value(is_streamed, times, others, condition):
+    cells = [*times, *others, None]
+    table, _ = outcome(source(w=cells, v=["9:00"] * len(cells)).filter_rows(condition))
+    assert table["w"].to_pylist() == times[1:]
+
+
+def test_times_with_seconds_or_halves_of_the_day_are_subtracted():
+    rows = source(a=["08:00:00", "00:00:00"], b=["12:30 PM", "12:15 AM"])
+    assert outcome(rows.add_column("h", "hours(b - a)"))[0]["h"].to_pylist() == [4.5, 0.25]
+
+
+@pytest.mark.parametrize(
+    ("formula", "warning"),
+    [
+        ('d >= "2024-01-05 00:00"', ""),
+        ("d >= t", ""),
+        ('left(t, 10) > "2024-01-01"', ""),
+        ('d > "15.06.2024"', "as text"),
+        ('trim(e) > "2024-01-01"', "as text"),
+        ('t > "09:00"', "time of day"),
+        ('w + "0:30"', "joins its times"),
+    ],
+)
+def test_dates_in_text_are_taken_by_value_or_warn(is_streamed, formula, warning):
+    rows = source(d=["2024-01-05"], e=["05.01.2024"], t=["2024-01-05T00:00:00"], w=["8:00"])
+    table, log = outcome(rows.add_column("x", formula))
+    assert warning in log if warning else table["x"].to_pylist() == [True]
+
+
+@pytest.mark.parametrize(
+    ("name", "last", "warns"),
+    [("length (mm:ss)", "5:10", True), ("t", "1:02:10", True), ("worked (hh:mm)", "5:10", False)],
+)
+def test_likely_minutes_and_seconds_are_reported(name, last, warns):
+    Path("in.csv").write_text(f"id,{name}\n1,4:30\n2,{last}\n")
+    typed = Flow().read_table("in.csv", types={name: "duration"})
+    for node in (typed, Flow().read_table("in.csv").add_column("r", f"hours(`{name}`)")):
+        assert ("count as hours and minutes" in outcome(node)[1]) == warns
+
+
+@pytest.mark.parametrize("fraction", [0.0, 0.25])
+def test_epoch_times_do_not_depend_on_other_rows(fraction):
+    step = DatesAndTexts(column="t", action="read", order="seconds")
+    times = step.apply(pd.DataFrame({"t": [253402214400, -1 - fraction, None]}))[0]["t"]
+    assert times.dtype == "datetime64[us]"
+    assert times[0] == pd.Timestamp("9999-12-31")
+    assert times[1].timestamp() == -1 - fraction
+
+
+@pytest.mark.parametrize("days", [0.5, 1.0, 1.5])
+def test_fractional_days_across_a_clock_change_are_reported(is_streamed, days):
+    table = source(at=[pd.Timestamp("2024-10-27", tz="Europe/London"), None], n=[days, 0.5])
+    log = outcome(table.add_column("r", "at + n"))[1]
+    assert ("Across a clock change" in log) == (days == 1.5)
+    assert "in memory" not in log
+
+
+@pytest.mark.parametrize("text", ["2024-01-31 {}:00:00", "31.01.2024 {}:00", "2024-01-31T{}:00Z"])
+def test_the_end_of_a_day_is_the_next_midnight(is_streamed, text):
+    cells = [text.format(hour) for hour in (23, 24)]
+    Path("in.csv").write_text("n,at\n" + "".join(f"1,{cell}\n" for cell in cells))
+    for node in (Flow().read_table("in.csv"), source(at=cells).dates_and_text("at", action="read")):
+        first, last = outcome(node)[0]["at"].to_pylist()
+        assert (last - first, last.day) == (datetime.timedelta(hours=1), 1)
+
+
+def test_times_in_a_sheet_may_end_at_24_and_name_columns():
+    book = openpyxl.Workbook()
+    for row in (["at", 0.5, 1], [0.75, 1.5, 2.5], [1, 3.5, 4.5]):
+        book.active.append(row)
+    for cell in ("B1", "C1", "A2", "A3"):
+        book.active[cell].number_format = "hh:mm"
+    book.save("in.xlsx")
+    assert read_table("in.xlsx", Options()).frame.to_dict("list") == {
+        "at": ["18:00:00", "24:00:00"],
+        "12:00:00": [1.5, 3.5],
+        "24:00:00": [2.5, 4.5],
+    }
+
+
+@pytest.mark.parametrize("other", ["09:30:00", "9:30 AM"])
+def test_two_spellings_of_a_time_are_reported(is_streamed, other):
+    def joined(**options):
+        table = source(k=["9:30", "10:00"])
+        rates = table.flow.notebook_variable(pd.DataFrame({"k": [other, "10:00"], "n": [1, 2]}))
+        return outcome(table.join_tables(rates, on="k", **options))
+
+    assert "did not match only because of number format" in joined()[1]
+    assert joined(ignore_type=True)[0]["n"].to_pylist() == [1, 2]
+    assert joined(how="asof")[0]["n"].to_pylist() == [1, 2]
+    for step in (lambda x: x.group_rows("a"), lambda x: x.filter_rows("a = b")):
+        log = outcome(step(source(a=["9:30", other, None], b=[other] * 3)))[1]
+        assert log.startswith('Column "a" is text, so times such as')
+
+
+@pytest.mark.parametrize("late", ["6pm", "6:00\u202fPM", "6:00\xa0p.m."])
+def test_times_have_their_value_in_all_usual_spellings(is_streamed, late):
+    slots = ["7am", "10:15 a.m.", late]
+    assert outcome(source(s=slots[::-1]).sort_rows("s"))[0]["s"].to_pylist() == slots
+    for bound in ("17:00", "5 PM"):
+        table = source(s=[*slots, "9:00-10:00", "18:00-19:00"]).filter_rows(f"s >= '{bound}'")
+        assert outcome(table)[0]["s"].to_pylist() == [late, "18:00-19:00"]
+    ranges = source(s=[f"5-{late}"]).filter_rows("s > '9:00'")
+    assert "Ranges of times" in outcome(ranges)[1]
+
+
+@pytest.mark.parametrize("key", ["9:30", datetime.timedelta(hours=9.5)])
+def test_a_time_key_joins_text_and_durations(is_streamed, key):
+    table = source(k=[datetime.time(9, 30), datetime.time(10)])
+    rates = table.flow.notebook_variable(pd.DataFrame({"k": [key], "n": [1]}))
+    assert outcome(table.join_tables(rates, on="k"))[0]["n"].to_pylist() == [1, None]
+
+
+@pytest.mark.parametrize(
+    ("formula", "expected"),
+    [
+        ("round((at - due) * 1440)", 2130),
+        ("hours(start)", 9.5),
+        ("due + start", pd.Timestamp("2024-03-30 09:30")),
+        ("start > '9:00'", True),
+        ("coalesce(lag, '1h')", pd.Timedelta(1001)),
+        ("if(n < 0, '1h', lag)", pd.Timedelta(1001)),
+        ("lag > '1us'", True),
+    ],
+)
+def test_times_of_different_types_and_units_are_streamed(is_streamed, formula, expected):
+    table = source(
+        at=[pd.Timestamp("2024-03-31 11:30")],
+        due=[datetime.date(2024, 3, 30)],
+        start=[datetime.time(9, 30)],
+        lag=pa.array([1001], "duration[ns]"),
+        n=[1],
+    )
+    result, log = outcome(table.add_column("x", formula).sort_rows("start"))
+    assert (result["x"].to_pylist(), log) == ([expected], "")
+
+
+@pytest.mark.parametrize("term", ["n", "duration(n)", "n * duration('1min')"])
+def test_a_column_that_is_added_to_a_time_as_days_is_reported(is_streamed, term):
+    _, log = outcome(source(t=[datetime.time(9)], n=[45]).add_column("x", f"t + {term}"))
+    assert ("duration in days" in log) == (term == "n")
+
+
+def test_times_of_day_have_an_average(is_streamed):
+    table = source(t=[datetime.time(9), None, datetime.time(10)])
+    result, _ = outcome(table.group_rows(x=col("t").mean()))
+    assert result["x"].to_pylist() == [datetime.timedelta(hours=9.5)]
