@@ -272,3 +272,12 @@ def test_windows_over_decimals_are_streamed(is_streamed, function, expected):
 def test_decimal_keeps_all_digits_of_text():
     table = source(t=["12345678901234567.89", None]).add_column("r", "decimal(t, 2)")
     assert outcome(table)[0]["r"].to_pylist() == [Decimal("12345678901234567.89"), None]
+
+
+@pytest.mark.parametrize(
+    ("formula", "warning"),
+    [("coalesce(at - at, net)", "become floats"), ("decimal(x, 2) - x", "no fixed number")],
+)
+def test_calculated_floats_and_decimals_warn_like_columns(is_streamed, formula, warning):
+    table = source(at=[pd.Timestamp("2024-01-31")], net=[Decimal("1.50")], x=[0.125])
+    assert warning in outcome(table.add_column("y", formula))[1]

@@ -249,7 +249,7 @@ class Scope:
             number = constant(number.constant.digits)
         if value.kind == "text" and value.column:
             return f"plain_numbers({value.code})"
-        return self.series(number).code
+        return self.series(number).within()
 
     def note_decimal_form(
         self, choice: Value, options: Sequence[Value], write: Callable[[list[Value]], Value]

@@ -116,6 +116,7 @@ class AddColumn(TableStep):
         name, code = self.column.strip() or "result", Scope(table, "").stored(value)
         dtypes = {} if table.frame is None or not value.is_decimal else table.frame.dtypes.to_dict()
         has_scale = any(literal(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
+        has_scale |= value.is_decimal and "decimal(" in self.expression.lower()
         yield table.assign({name: code})
         if value.is_decimal and table.frame is not None and table.frame[name].dtype == object:
             is_infinite = table.frame[name].isin([math.inf, -math.inf]).to_numpy()
