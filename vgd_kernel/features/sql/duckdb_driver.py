@@ -312,11 +312,13 @@ class DuckDriver:
         )
         self._connection.execute(f"{create} {target} AS FROM {SOURCE} SELECT {typed} LIMIT 0")
         stored = self._connection.sql(f"FROM {target} SELECT {table.names}").types
-        types, data = dict(zip(table.columns, map(str, stored), strict=True)), table.data
+        types = dict(zip(table.columns, map(str, stored), strict=True))
         self._refuse_rounding(table, types)
+        data = table.with_times_of_day(types).data
         as_text = {x: cells for x, cells in table.uneven.items() if types[x] in ("JSON", "VARCHAR")}
         for name, cells in as_text.items():
             data = data.set_column(data.column_names.index(name), name, pyarrow.array(cells))
+        if data is not table.data:
             self.load(Incoming(SOURCE, {}, data))
         self._connection.execute(f"INSERT INTO {target} ({table.names}) FROM {SOURCE}")
         warnings = [SHARED_KEYS.format(name) for name in table.uneven if name not in as_text]

@@ -28,6 +28,7 @@ _TYPES = {
 
 NUMERIC = re.compile(r"(?i)\w*INT(EGER)?\b|DECIMAL|NUMERIC|DOUBLE|FLOAT|REAL")
 TEMPORAL = re.compile(r"(?i)DATE|TIMESTAMP")
+TIME_OF_DAY = re.compile(r"(?i)TIME(\(\d\)|_NS)?( WITHOUT.*)?$")
 SETS_ZONE = re.compile(r"(?i)\bSET\s+(\w+\s+)?TIME\s*ZONE\b")
 _NESTED_ZONE = re.compile(r"<.*tz=(?!UTC|Etc/UTC|\+00:00)")
 
@@ -103,6 +104,24 @@ class Incoming(NamedTuple):
                         + (_KEEP_TIME if changes is _has_time_of_day else advice)
                     )
 
+    def with_times_of_day(self, stored: Mapping[str, str]) -> Incoming:
+        """Convert the durations that go into ``TIME`` columns; a calculated time is one.
+
+        Raises:
+            SqlError: One of them is negative, or a day or longer.
+        """
+        clocks = {name.lower() for name, type in stored.items() if TIME_OF_DAY.match(type)}
+        data = self.data
+        for at, (name, own) in enumerate(self.columns.items()):
+            if own != "INTERVAL" or name.lower() not in clocks:
+                continue
+            if hasattr(data, "schema"):
+                cells = [_time_of_day(name, cell) for cell in data[at].to_pylist()]
+                data = data.set_column(at, name, [cells])
+            else:
+                data = [(*row[:at], _time_of_day(name, row[at]), *row[at + 1 :]) for row in data]
+        return self._replace(data=data)
+
     def renamed(self, names: Mapping[str, str]) -> Incoming:
         """Return the table with other names for some columns."""
         return self._replace(columns={names.get(x, x): type for x, type in self.columns.items()})
@@ -128,6 +147,18 @@ class Bound:
 
 def _has_time_of_day(cell: Any) -> bool:
     return isinstance(cell, datetime) and cell.time() != time()
+
+
+def _time_of_day(name: str, cell: timedelta | float | None) -> str | None:
+    if cell is None:
+        return None
+    span = cell if isinstance(cell, timedelta) else timedelta(seconds=cell)  # as SQLite gets it
+    if span.days:
+        raise SqlError(
+            f'Column "{name}" is stored as TIME, which cannot hold {clock_duration(span)}. Store '
+            'it as INTERVAL, or wrap it at midnight with % duration("24h") in a formula.'
+        )
+    return re.sub(r"^\d:", r"0\g<0>", clock_duration(span))
 
 
 def quoted(name: str, dialect: str = "") -> str:

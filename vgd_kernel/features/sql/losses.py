@@ -12,7 +12,14 @@ from itertools import islice
 from numbers import Number
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import NUMERIC, SETS_ZONE, TEMPORAL, is_table, quoted
+from vgd_kernel.features.sql.incoming import (
+    NUMERIC,
+    SETS_ZONE,
+    TEMPORAL,
+    TIME_OF_DAY,
+    is_table,
+    quoted,
+)
 from vgd_kernel.features.sql.model import WITH_LOCAL_DATES, Arguments, Database
 from vgd_kernel.features.sql.results import NANOSECONDS
 from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
@@ -51,6 +58,7 @@ _MIXES_FORMATS = 'now mixes them with ISO dates. Match the formats with "dates a
 _MERGES = "turns text such as +49, 3.10 or 24E01 into numbers. Store codes as TEXT"
 _KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
 _KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
+_GETS_SECONDS = "in SQLite gets durations as seconds. Store time(x, 'unixepoch') instead"
 _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
     'too, or convert the times to UTC with "dates and text"'
@@ -130,6 +138,8 @@ def losses(
             effect = (
                 _KEEPS_TIME if any(re.search(r"[T ][0:.]*[1-9]", str(x)) for x in cells) else ""
             )
+        elif TIME_OF_DAY.match(type) and database.dialect == "sqlite" and not database.table:
+            effect = _GETS_SECONDS if any(map(_is_duration, cells)) else ""
         elif re.match(r"(DATE|TIME|INTERVAL)[^[]*$", type):
             is_fine = "[ns" in str(getattr(columns.get(name), "dtype", ""))
             texts = map(str, cells if is_fine or database.dialect != "sqlite" else ())
@@ -247,7 +257,7 @@ def _cells(column: Any, type: str) -> Iterator[Any]:
 def _zoned(column: Any) -> Iterator[datetime]:
     """Yield the times with a zone, if the column starts with one."""
     if str(getattr(column, "type", "timestamp")).startswith("timestamp"):
-        cells = (x.as_py() if hasattr(x, "as_py") else scalar(x) for x in column)
+        cells = (_plain(x) for x in column)
         for cell in islice((cell for cell in cells if cell is not None), CHECKED_ROWS):
             if not (isinstance(cell, datetime) and cell.tzinfo):
                 return
@@ -258,19 +268,27 @@ def _has_offset(column: Any) -> bool:
     return any(time.utcoffset() for time in _zoned(column))
 
 
+def _plain(cell: Any) -> Any:
+    return cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
+
+
 def _is_whole_float(cell: Any) -> bool:
     value = cell.as_py() if hasattr(cell, "as_py") else cell
     return isinstance(value, float) and value.is_integer()
 
 
 def _is_typed(cell: Any) -> bool:
-    value = cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
+    value = _plain(cell)
     is_typed = isinstance(value, Number | date | timedelta) and str(value) not in ("nan", "NaT")
     return is_typed and not _is_whole_float(value)  # those have their own warning
 
 
 def _is_date(cell: Any) -> bool:
-    return isinstance(cell.as_py() if hasattr(cell, "as_py") else scalar(cell), date)
+    return isinstance(_plain(cell), date)
+
+
+def _is_duration(cell: Any) -> bool:
+    return isinstance(_plain(cell), timedelta)
 
 
 def _is_iso(cell: Any) -> bool:

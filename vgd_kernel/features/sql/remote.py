@@ -492,6 +492,7 @@ class ServerDriver:
                 cursor.execute(f"{create} {target} ({table.definition})")
             types = dict(cursor.execute(_COLUMN_TYPES, [target]).fetchall())
             table.check_types(types)
+            table = table.with_times_of_day(types)
             stored = {name.lower(): name for name in types}
             others = (name for name in table.columns if name not in types)
             table = table.renamed({name: stored.get(name.lower(), name) for name in others})

@@ -27,6 +27,7 @@ from vgd_kernel.features.sql.model import (
     statement_refusal,
 )
 from vgd_kernel.features.sql.results import Fetched, plain
+from vgd_kernel.features.sql.sqlite_numbers import number_warnings
 from vgd_kernel.features.sql.sqlite_times import (
     COLLATE,
     COLLATION,
@@ -38,7 +39,7 @@ from vgd_kernel.features.sql.sqlite_times import (
     compare_times,
     spelling,
 )
-from vgd_kernel.features.sql.statements import Statement, words_of
+from vgd_kernel.features.sql.statements import Statement
 from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, time_warnings, with_local_times
 from vgd_kernel.features.tables.stored_times import (
     spelled_like,
@@ -73,9 +74,6 @@ _REFERRERS = """SELECT t.name, k."from" FROM pragma_table_list t, pragma_foreign
 _OTHER_OFFSET = """SELECT 1 FROM {table}
     WHERE substr({name}, -5) != '00:00' AND substr({name}, -6) GLOB '[-+]??:??'"""
 _RECHECKED_ROWS = 2000  # the newest ones, which may have been updated
-_FRACTIONAL = re.compile(r"(DECIMAL|NUMERIC)(?! REAL|.*, ?0\))")
-_DIVIDED = re.compile(r"(?<!\. 0 \*) (\w+) (?:\) )?/(?! \d+ \.| cast)")
-_WHOLE = 'SQLite divides whole values of "{0}" as integers (7.00 / 2 is 3). Write 1.0 * {0}.'
 _AS_TEXT = "This statement treats the dates in {} as text, whose formats differ. Use datetime()."
 
 
@@ -195,9 +193,7 @@ class SqliteDriver:
         text = rewriter.rewritten(values) or local
         times = (x.name.lower() for x in columns if x.time or x.type == "TIME")
         warnings = time_warnings(statement, values, times, "sqlite")
-        if decimals := {x.name.lower() for x in columns if _FRACTIONAL.match(x.type)}:
-            divided = _DIVIDED.findall(" ".join(words_of(sql, "sqlite")))
-            warnings.update(map(_WHOLE.format, decimals.intersection(divided)))
+        warnings.update(number_warnings(sql, columns, values))
         described: Sequence[Any] = ()
         if text != sql:
             describe = partial(apsw.ext.query_info, connection, bindings=[*values])
@@ -288,7 +284,9 @@ class SqliteDriver:
         self._connection.execute(f"{create} {target} ({table.definition})")
         query = f"SELECT * FROM {target}"  # noqa: S608 - quoted
         stored = apsw.ext.query_info(self._connection, query).description
-        table.check_types({name: type or "" for name, type in stored})
+        types = {name.lower(): (type or "").upper() for name, type in stored}
+        table.check_types(types)
+        table = table.with_times_of_day(types)
         marks = ", ".join("?" * len(table.columns))
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         columns = enumerate(table.columns.items())
@@ -300,7 +298,6 @@ class SqliteDriver:
         if not target.startswith("temp."):
             own = columns_in(insert, self._connection)
             insert = Rewriter(insert, own).rewritten(()) or insert
-            types = {name.lower(): (type or "").upper() for name, type in stored}
             rewritten = {x.name.lower() for x in own if x.time and TEMPORAL.match(x.type)}
             others = {
                 at: (quoted(name), types.get(name.lower(), ""))

@@ -71,6 +71,7 @@ def compare_times(first: str, second: str) -> int:
     try:
         keys = [datetime.fromisoformat(first), datetime.fromisoformat(second)]
     except ValueError:  # such as a month, or a time of day
+        first, second = ("0" * (text[1:2] == ":") + text for text in (first, second))
         start = _MIDNIGHT[11:] if first[2:3] == ":" else _MIDNIGHT
         keys = [text.replace(" ", "T") + start[len(text) :] for text in (first, second)]
     else:
