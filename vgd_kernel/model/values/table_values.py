@@ -161,6 +161,7 @@ _TYPE_NAMES = {
     **dict.fromkeys(("datetime64", "datetime", "date"), "date"),
     **dict.fromkeys(("timedelta64", "timedelta"), "duration"),
     "boolean": "boolean",
+    "time": "time",
     **dict.fromkeys(("struct", "map", "dict"), "object"),
     **dict.fromkeys(("list", "large_list", "fixed_size_list", "ndarray"), "list"),
 }

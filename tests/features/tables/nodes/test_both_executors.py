@@ -1,6 +1,9 @@
 """Steps give the same types, order and warnings in memory and as a query."""
 
+import datetime
+import json
 import math
+from decimal import Decimal
 from pathlib import Path
 
 import pandas as pd
@@ -120,3 +123,22 @@ def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_strea
     log = outcome(table.add_column("r", "100 - running_sum(n)"))[1]
     assert "ordered as text" in log
     assert "running_sum is empty" in log
+
+
+@pytest.mark.parametrize(
+    ("large", "small", "how", "expected"),
+    [
+        (datetime.time(9), "9:00", "inner", [datetime.time(9)]),
+        (Decimal("1.10"), 25, "append", [Decimal("1.10"), 25]),
+        (Decimal("1.10"), 2.5, "append", [1.1, 2.5]),
+        (1.5, 25, "append", [1.5, 25]),
+        (datetime.date(2024, 1, 1), "2024-01-01", "append", [pd.Timestamp("2024-01-01")] * 2),
+    ],
+)
+def test_a_small_table_of_another_type_is_streamed_along(is_streamed, large, small, how, expected):
+    Path("small.json").write_text(json.dumps([{"x": small}]))
+    table = source(x=[large])
+    result, log = outcome(table.join_tables(table.flow.read_table("small.json"), how=how))
+    assert result["x"].to_pylist() == expected
+    assert "runs in memory" not in log
+    assert ("become floats" in log) == (small == 2.5)

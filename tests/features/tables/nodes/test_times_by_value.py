@@ -301,3 +301,16 @@ def test_times_of_day_have_an_average(is_streamed):
     table = source(t=[datetime.time(9), None, datetime.time(10)])
     result, _ = outcome(table.group_rows(x=col("t").mean()))
     assert result["x"].to_pylist() == [datetime.timedelta(hours=9.5)]
+
+
+@pytest.mark.parametrize("other", ["duration('9:30')", "planned"])
+def test_a_time_of_day_is_filled_with_a_calculated_or_typed_one(is_streamed, other):
+    table = source(t=[datetime.time(8), None], planned=["9:30"] * 2)
+    table = table.add_column("x", f"coalesce(t, {other})").add_column("h", "hour(x)")
+    result, _ = outcome(table.dates_and_text("x", action="write", format="%H:%M"))
+    assert result.select(["x", "h"]).to_pydict() == {"x": ["08:00", "09:30"], "h": [8, 9]}
+
+
+def test_the_hour_of_a_long_duration_is_reported(is_streamed):
+    table = source(t=[datetime.timedelta(hours=25)]).add_column("h", "hour(t)")
+    assert "25:00 is 1:00" in outcome(table)[1]

@@ -161,8 +161,8 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
             template = "decimal_abs({0})" if name == "abs" else template
         elif name == "length" and first.column and has_lists(scope.table, first.column):
             first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
-        elif name in ("hour", "minute") and scope.holds_times(first):
-            first = Value(f"(pd.Timestamp(0) + {scope.to('duration', first).code})", "date")
+        elif name in ("hour", "minute"):
+            first = scope.on_clock(first)
         elif name == "rank" and first.is_decimal:
             first = Value(scope.decimals(first), "number")
         elif name in (*_GROWING, "sqrt", "exp", "log", "log10"):  # of int8, NumPy's are float16

@@ -439,11 +439,30 @@ class Scope:
         return same
 
     def clock_time(self, value: Value, others: Sequence[Value]) -> Value:
-        """Convert text such as 8:30 to a time of day, if another operand holds times of day."""
+        """Return one of some alternatives in a type that suits the times of day among them."""
+        if self.is_clock(value) and any(
+            x.kind == "duration" or (x.kind == "text" and self.holds_times(x)) for x in others
+        ):
+            return self._duration(value)
+        if any(x.kind == "duration" for x in others):
+            return value
         if not (re.fullmatch(_CLOCK_TIME, str(value.constant)) and any(map(self.is_clock, others))):
             return value
         code = f"pd.Timestamp({literal(f'1970-01-01 {value.constant}')}).time()"
         return Value(code, "other", is_single=True, span=value.span)
+
+    def on_clock(self, value: Value) -> Value:
+        """Return dates, times of day or durations as timestamps, of which only the time counts."""
+        if value.kind != "duration" and not self.holds_times(value):
+            return self.to("date", value)
+        spans = self.series(self._duration(value)).within()
+        if value.kind == "duration":
+            self.table.warn_if(
+                f'({spans} < pd.Timedelta("0h")) | ({spans} >= pd.Timedelta("24h"))',
+                "A duration is taken as a time of day, so 25:00 is 1:00. For its length, use "
+                'hours(…). To confirm this, write % duration("24h") after it.',
+            )
+        return Value(f'(pd.Timestamp("1970-01-01") + {spans})', "date")
 
     def _without_zone(self, value: Value) -> Value:
         if not value.has_zone:

@@ -247,7 +247,10 @@ class DatesAndTexts(TableStep):
         return frame, warnings, code
 
     def _of_dates(self, scope: Scope) -> str:
-        dates = scope.to("date", scope.column(self.column, None))
+        column = scope.column(self.column, None)
+        is_of_time = self.action == "part" and self.part in ("hour", "minute")
+        is_of_time |= self.action == "write" and not re.search("%(?!-?[HIMSfpRTX])", self.format)
+        dates = scope.on_clock(column) if is_of_time else scope.to("date", column)
         if self.action == "part":
             return f"{dates.code}.dt.{_PARTS.get(self.part, self.part)}"
         if self.action == "months":

@@ -12,11 +12,13 @@ from vgd_kernel.features.tables.nodes._columns import (
     MAY_BE_TIME,
     dates,
     formats_differ,
+    is_arrow_decimal,
     looks_like_numbers,
     numbers,
     read_duration,
     read_number,
     type_warnings,
+    warn_of_floats,
     warn_of_lost_zeros,
     zero_note,
     zone_warning,
@@ -306,10 +308,18 @@ def appended(*tables: Table) -> Iterator[str]:
                 f'Column "{name}" had the units {quoted(sorted(units))} in its files, but has only '
                 'numbers now. Set the column type to text or number in "read table".'
             )
+    decimals = {
+        x
+        for each in tables
+        for x in getattr(each.frame, "columns", ())
+        if is_arrow_decimal(each, x)
+    }
     yield f"append_rows({', '.join(map(str, tables))})"
     for label, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
         parts = [frame[label] for _, _, frame in filled if label in frame]
         tables[0].warn(*type_warnings(str(label), parts, dtype))
+        if label in decimals and dtype.kind == "f":
+            warn_of_floats(tables[0], str(label))
 
 
 def _crossed(left: Table, right: Table) -> str:

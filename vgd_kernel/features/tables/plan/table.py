@@ -41,6 +41,7 @@ from vgd_kernel.features.tables.plan.lowering.dtypes import (
     from_pandas,
     is_arrow_text,
 )
+from vgd_kernel.features.tables.plan.lowering.joins import with_time_keys
 from vgd_kernel.features.tables.plan.lowering.loaded_groups import (
     in_group_order,
     without_group_order,
@@ -434,10 +435,11 @@ class StepTable(LazyTable):
         self.why_local: str | None = None
         inputs = [each if isinstance(each, LazyTable) else _in_memory(each) for each in values]
         is_filter = getattr(step, "how", "") in ("semi", "anti")  # other joins renumber the rows
+        first = inputs[0].query.sample if isinstance(inputs[0], LazyTable) else None
         queries = [
             each.query
             if isinstance(each, LazyTable)
-            else _query_of(each, keeps_labels=is_filter and not at)
+            else _query_of(with_time_keys(step, first, each), keeps_labels=is_filter and not at)
             for at, each in enumerate(inputs)
         ]
         super().__init__(lowering.lower(self.step, queries), settings, inputs)

@@ -11,6 +11,9 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import declared_order
+from vgd_kernel.features.tables.nodes._helpers.common_types import common_type
+from vgd_kernel.features.tables.nodes._helpers.joins import has_clocks, key_pair
+from vgd_kernel.features.tables.nodes._helpers.times import is_time_of_day
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.features.tables.nodes.join_tables import MAX_ROWS, JoinTables
@@ -25,6 +28,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     Evidence,
     NotLowered,
     Query,
+    refuse_if,
     visible,
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE
@@ -41,13 +45,13 @@ SORTED_JOIN_ROWS = 1_000_000
 
 def lower_append(step: TableStep, *tables: Query) -> Query:
     """Return the query that concatenates the rows of tables."""
-    kinds: dict[str, pl.DataType] = {}
-    for table in tables:
-        for name, kind in table.build().collect_schema().items():
-            first = kinds.setdefault(name, kind)
-            if first != kind and not (first.is_signed_integer() and kind.is_signed_integer()):
-                raise NotLowered(f'Column "{name}" has different types in the tables.')
     samples = [table.sample for table in tables]
+    schemas = [table.build().collect_schema() for table in tables]
+    kinds = {name: {x[name] for x in schemas if name in x} for each in schemas for name in each}
+    for name, own in kinds.items():
+        if len(own) > 1 and not all(kind.is_signed_integer() for kind in own):
+            common = polars_type(common_type(*(x[name] for x in samples if name in x))[0].dtype)
+            tables = tuple(_widened(table, name, common) for table in tables)
     dtypes = {name: [each.dtypes.get(name) for each in samples] for name in kinds}
     varying = [x for x in kinds if len(set(map(_value_type, dtypes[x]))) > 1]
     if not varying:
@@ -70,6 +74,24 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
     return replace(_appended(tables), reads=frozenset(varying), checks=[Check(measure, judge)])
 
 
+def _widened(table: Query, name: str, kind: pl.DataType | None) -> Query:
+    """Cast a column of numbers or days to the type that it shares with other tables."""
+    own, column = table.build().collect_schema().get(name, kind), pl.col(name)
+    reason, checks = f'Column "{name}" has different types in the tables.', []
+    if own is None or kind is None:
+        raise NotLowered(reason)
+    if own == kind:
+        return table
+    if (own.is_integer() or own.is_decimal()) and (kind == pl.Float64 or kind.is_decimal()):
+        is_exact = isinstance(kind, pl.Decimal)
+        digits = 37 - getattr(kind, "scale", 0) if is_exact else 15 - getattr(own, "scale", 0)
+        checks = [refuse_if((column.cast(pl.Float64).abs() >= 10.0**digits).sum(), reason)]
+    elif own not in _LOCAL_TIMES or kind not in _LOCAL_TIMES:
+        raise NotLowered(reason)
+    operation = _adding({name: column.cast(kind, strict=False)})
+    return Query(operation, [table], reads=frozenset([name]), checks=checks)
+
+
 def _value_type(dtype: object) -> object:
     """Return a key that is equal for dtypes that differ at most in being nullable."""
     return str(dtype).lower().replace("boolean", "bool"), declared_order(dtype)
@@ -83,6 +105,34 @@ def _appended(tables: Sequence[Query]) -> Query:
         renumbers=True,
         needs_rows=(),
     )
+
+
+def with_time_keys(
+    step: TableStep, first: pd.DataFrame | None, lookup: pd.DataFrame
+) -> pd.DataFrame:
+    """Parse the text keys of a lookup table that meet times of day, as the join would."""
+    is_lookup = getattr(step, "how", "") in (
+        "inner",
+        "left",
+        "semi",
+        "anti",
+    )  # its keys are dropped
+    if first is None or not (is_lookup and isinstance(step, JoinTables)):
+        return lookup
+    keys = {x.column: x.other or x.column for x in step.keys if x.column} or {
+        x: x for x in first.columns
+    }
+    for name, other in keys.items():
+        if (
+            name in first
+            and other in lookup
+            and is_time_of_day(first[name])
+            and is_text(lookup[other])
+        ):
+            spans = key_pair(first[name], lookup[other])[1]
+            if has_clocks(lookup[other]) and spans.count() == lookup[other].count():
+                lookup = lookup.assign(**{other: spans})
+    return lookup
 
 
 def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
@@ -194,6 +244,8 @@ def _key_pair(
             return [cells(probe, name) for probe in probes]
         if all(polars_type(each.dtype) in _LOCAL_TIMES for each in (first, second)):
             return [pl.col(name).cast(pl.Datetime("us"))] * 2
+        if {type(polars_type(each.dtype)) for each in (first, second)} == {pl.Time, pl.Duration}:
+            return [pl.col(name).cast(pl.Duration("ns"))] * 2
         if first.dtype.kind == second.dtype.kind == "i":
             return [pl.col(name).cast(pl.Int64)] * 2
     raise NotLowered(

@@ -224,7 +224,7 @@ COLUMN_WISE: dict[str, Method] = {
 
 IN_BATCHES = frozenset(
     """
-    exp log log10 isin to_timedelta str upper title casefold contains count extract get split
+    exp log log10 round isin to_timedelta str upper title casefold contains count extract get split
     replace zfill dt strftime normalize tz_localize total_seconds
     add_days add_months compare_exactly decimal_math float_divmod key_text number_text round_decimal
     day_spans decimal_remainder is_among make_dates padded_decimals period_start spell_cells
