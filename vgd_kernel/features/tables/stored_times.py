@@ -8,11 +8,13 @@ from __future__ import annotations
 
 import re
 from decimal import Decimal
+from functools import lru_cache
 from typing import Any
 
 ISO_TIME = re.compile(r"(\d{4}-\d\d-\d\d)([T ]?)([\d:.]*)(Z|[+-][\d:]+|)")
 MIDNIGHT = "00:00:00.000000000"
 DAY = "0000-00-00"
+_ZEROS = str.maketrans("123456789", "0" * 9)
 TIME_TYPE = re.compile(r"(?i)DATE|TIMESTAMP")
 OTHER_DATE = re.compile(
     r"\s*(?:\d\d?([-./ ])(?:\d\d?|[A-Za-z]{3,9})\1(?:\d\d){1,2}|\d{4}([./])\d\d?\2\d\d?)(?![.\d])"
@@ -81,6 +83,14 @@ def has_local_dates(cells: Any) -> bool:
 
 def time_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
     """Return a warning if a cell does not suit a column with this type and this earlier value."""
+    shape = (
+        cell[:100].translate(_ZEROS) if isinstance(cell, str) else 0 if time_format(cell) else None
+    )
+    return _shape_conflict(shape, stored, name, type)
+
+
+@lru_cache(256)
+def _shape_conflict(cell: str | int | None, stored: Any, name: str, type: str) -> str:
     own, usual = time_format(cell), time_format(stored)
     if own != "iso" and isinstance(cell, str) and cell.strip() and TIME_TYPE.match(type):
         return (
