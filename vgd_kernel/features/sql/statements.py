@@ -433,6 +433,15 @@ def sorted_names(sql: str, dialect: str) -> set[str]:
     return {unquoted(item[0]) for items in lists for item in items if item}
 
 
+def ranked_names(sql: str, dialect: str) -> set[str]:
+    """Return the columns whose order matters: in ORDER BY, ``<``, BETWEEN, min and max."""
+    words, names = words_of(sql, dialect), sorted_names(sql, dialect)
+    for at, word in enumerate(words):
+        if word[:1] in ("<", ">") or word in ("between", "min", "max"):
+            names.update(words[max(at - 2, 0) : at + 3])
+    return names
+
+
 @lru_cache(maxsize=64)
 def words_of(sql: str, dialect: str) -> tuple[str, ...]:
     """Return the lowercase tokens; names and placeholders have no quotes, qualifier or colon."""

@@ -314,3 +314,46 @@ def test_a_time_of_day_is_filled_with_a_calculated_or_typed_one(is_streamed, oth
 def test_the_hour_of_a_long_duration_is_reported(is_streamed):
     table = source(t=[datetime.timedelta(hours=25)]).add_column("h", "hour(t)")
     assert "25:00 is 1:00" in outcome(table)[1]
+
+
+@pytest.mark.parametrize(
+    ("function", "text", "expected"),
+    [
+        ("date", "30.03.2024", pd.Timestamp("2024-03-30")),
+        ("date", "2024-03-30 2:15 PM", pd.Timestamp("2024-03-30 14:15")),
+        ("date", "3/30/2024 12:05am", pd.Timestamp("2024-03-30 00:05")),
+        ("number", "1.234,50 €", 1234.5),
+        ("duration", "1:30", pd.Timedelta("90min")),
+    ],
+)
+@pytest.mark.parametrize("operand", ["s", "trim(s)"])
+def test_calculated_text_is_parsed_like_a_column(is_streamed, function, text, expected, operand):
+    result, log = outcome(source(s=[text, "tbc", None]).add_column("x", f"{function}({operand})"))
+    assert result["x"].to_pylist() == [expected, None, None]
+    assert '"tbc" in row 2' in log
+
+
+def test_text_that_a_condition_leaves_out_is_not_reported():
+    table = source(s=["5 kg", "tbc"]).add_column("x", "if(s = 'tbc', 0, number(left(s, 1)))")
+    assert outcome(table)[1] == ""
+
+
+@pytest.mark.parametrize("formula", ["hour(t)", "d + t", "t > '8:00'", "t in ('8:30')"])
+def test_times_without_a_colon_are_reported(is_streamed, formula):
+    table = source(t=["0830", "1930"], d=[datetime.date(2024, 1, 1)] * 2)
+    assert "0830" in outcome(table.add_column("x", formula))[1]
+
+
+@pytest.mark.parametrize("clause", ["WHERE t < '12:00'", "ORDER BY t"])
+@pytest.mark.parametrize("time", ["8:30", "08:30"])
+def test_times_that_sql_orders_wrongly_are_reported(clause, time):
+    node = source(t=[time, "11:00"]).sql(f"SELECT t FROM payload {clause}", engine="duckdb")
+    assert ("12:00 before" in outcome(node)[1]) == (time == "8:30")
+
+
+@pytest.mark.parametrize(
+    "times", [["8:30 AM", "2:15 PM"], ["12:30 PM", "01:00 PM"], ["9:00", "24:00"]]
+)
+def test_timestamps_as_text_are_sorted_by_value_beside_an_empty_cell(is_streamed, times):
+    cells = [*(f"2024-03-30 {time}" for time in times), None]
+    assert outcome(source(t=cells[::-1]).sort_rows("t"))[0]["t"].to_pylist() == cells

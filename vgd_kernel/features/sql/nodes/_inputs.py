@@ -17,6 +17,7 @@ from vgd_kernel.features.sql.statements import (
     calculated_names,
     inserted_names,
     parse_script,
+    ranked_names,
     sorted_names,
     written_tables,
 )
@@ -156,11 +157,9 @@ async def typed_payload(
         for name in _empty_columns(frame, "f") if _is_frame(frame) else ():  # pandas' default type
             if re.search(_AS_TEXT.format(rf'["`]?\b{re.escape(str(name))}\b["`]?'), sql):
                 frame = frame.astype({name: "string"})
-        if _is_frame(frame) and database.dialect in ("sqlite", "mysql") and not database.table:
-            calculated = calculated_names(sql, database.dialect)
-            for name in await asyncio.to_thread(clock_text_columns, frame, calculated):
-                text = f'Column "{name}" is text, so SQL calculates with 7:45 as 7.'
-                ctx.log(f"{text} Convert it with hours(…) in a formula first.", level="warn")
+        if _is_frame(frame) and not database.table:
+            for text in await asyncio.to_thread(_clock_warnings, frame, sql, database.dialect):
+                ctx.log(text, level="warn")
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):
             return frame
         needed = set() if database.table else calculated_names(sql, database.dialect)
@@ -187,6 +186,19 @@ async def typed_payload(
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
+
+
+def _clock_warnings(frame: Any, sql: str, dialect: str) -> list[str]:
+    """Return warnings about text such as 7:45 that the SQL calculates with or orders."""
+    calculated = calculated_names(sql, dialect) if dialect in ("sqlite", "mysql") else ()
+    effects = dict.fromkeys(clock_text_columns(frame, calculated), "calculates with 7:45 as 7")
+    for name in clock_text_columns(frame, ranked_names(sql, dialect)):
+        if frame[name].str.contains(r"^\d:|^\d{3}|\d.?[AaPp]", na=False).any():
+            effects[name] = "orders 12:00 before 7:45"
+    return [
+        f'Column "{name}" is text, so SQL {effect}. Convert it with hours(…) in a formula first.'
+        for name, effect in effects.items()
+    ]
 
 
 async def _as_inserted(frame: Any, sql: str, dialect: str, connection: Connection) -> Any:

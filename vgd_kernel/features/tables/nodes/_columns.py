@@ -277,7 +277,9 @@ def warn_of_unknown_type(table: Table, name: str, code: str) -> None:
             f'Column "{name}" has no values, so it has floats, but whole numbers would give '
             "integers. For floats every time, multiply by 1.0."
         )
-    elif dtype.kind == "M" and has_text and not getattr(dtype, "tz", None):
+    elif (
+        dtype.kind == "M" and has_text and "parse_times(" in code and not getattr(dtype, "tz", None)
+    ):
         table.warn(
             f'Column "{name}" has no values, so it has no time zone, but text with UTC offsets '
             'would give it one. If it usually has them, set its zone with "dates and text".'

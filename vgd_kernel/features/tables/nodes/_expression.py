@@ -36,7 +36,13 @@ from vgd_kernel.features.tables.nodes._columns import (
 )
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
-from vgd_kernel.features.tables.nodes._expression_values import Binding, Scope, Value, constant
+from vgd_kernel.features.tables.nodes._expression_values import (
+    ADD_COLON,
+    Binding,
+    Scope,
+    Value,
+    constant,
+)
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
@@ -65,7 +71,7 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
 _ISO_DAY = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
 _UNSORTED = (
     r"\d\d?[-./]\d\d?[-./]\d\d|\d{4}(?:[./]\d+[./]|-\d-|-\d\d-\d$)"
-    r"|\d:\d\d|[\d:]+ ?[AaPp][Mm]$|[\d.]+ ?(?:h|min)$"
+    r"|\d:\d\d|[-\d: ]+[AaPp][Mm]$|[\d.]+ ?(?:h|min)$"
 )
 """The start of a date, time or duration whose order as text may not be that of its value."""
 
@@ -521,6 +527,9 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if right.kind == "duration" or scope.is_clock(right):
         span = scope.to("duration", right).code
     elif right.kind != "other":
+        if right.kind == "text" and right.column:
+            warning = f'Column "{right.column}" counts as days, so 0830 is 830 days. {ADD_COLON}'
+            scope.table.warn_if(_starts_like(scope, right, "0[0-9]"), warning)
         if date.has_zone:
             return _add_local_days(scope, scope.series(date), sign, scope.to("number", right))
         days = scope.to("number", right).code
@@ -555,7 +564,7 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if sign not in ("==", "!="):
         _warn_of_text_order(scope, left, right)
     if _is_typed_time(left, right):
-        return Value(f'compare_clock({left.code}, "{sign}", {right.code})', "boolean")
+        return _compare_clock(scope, sign, left, [right])
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
     left, right = _comparable(scope, sign, left, right)
@@ -607,6 +616,15 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if scope.may_be_na or scope.may_gain_na:
         return Value(f"({code}).fillna({sign == '!='})", "boolean")
     return Value(code, "boolean", Binding.COMPARISON)
+
+
+def _compare_clock(scope: Scope, sign: str, text: Value, times: Sequence[Value]) -> Value:
+    scope.table.warn_if(
+        _starts_like(scope, text, "[0-9]+(?:[.,h][0-9]+)*$"),
+        f"Text such as 0830 or 8.30 is compared as text, not as a time. {ADD_COLON}",
+    )
+    codes = ", ".join(each.code for each in times)
+    return Value(f'compare_clock({text.code}, "{sign}", {codes})', "boolean")
 
 
 def _check_zeros(scope: Scope, value: Value, other: Value) -> None:
@@ -734,8 +752,7 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     if times := [item for item in items if _is_typed_time(value, item)]:
         others = [item for item in items if item not in times]
         claims = [_membership(scope, value, others)] if others else []
-        code = f'compare_clock({value.code}, "==", {", ".join(item.code for item in times)})'
-        return operate(scope, "or", [*claims, Value(code, "boolean")])
+        return operate(scope, "or", [*claims, _compare_clock(scope, "==", value, times)])
     value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
     value, *filled = _comparable(scope, "==", value, *filled)

@@ -13,7 +13,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     has_lists,
     has_mixed_codes,
     warn_of_merging,
-    warn_of_rounding,
     warn_of_unsure_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
@@ -447,16 +446,11 @@ def is_empty(scope: Scope, arguments: Sequence[Value]) -> Value:
     return Value(code, "boolean", Binding.OR)
 
 
-def _converter(kind: Kind, template: str) -> Write:
+def _converter(kind: Kind) -> Write:
     def write(scope: Scope, arguments: Sequence[Value]) -> Value:
         (value,) = arguments
         if value.kind == "text" and value.column is None and not value.is_single:
-            scope.may_gain_na = True
-            code, table = template.format(value.code), scope.table
-            if kind == "number":
-                warn_of_rounding(table, value.code)
-            cells = None if table.frame is None else evaluate(code, {table.name: table.frame})
-            return Value(code, kind, has_zone=cells is not None and hasattr(cells.dtype, "tz"))
+            return Value(value.within(), kind) if kind == "text" else scope.parsed(kind, value)
         if (value.kind, kind) == ("number", "duration"):  # stated, so it needs no warning
             value = replace(scope.to("number", value), column=None)
         return replace(scope.to(kind, value), column=None, is_day=False, order=())
@@ -464,8 +458,8 @@ def _converter(kind: Kind, template: str) -> Write:
     return write
 
 
-_TO_NUMBER = _converter("number", "parse_numbers({})")
-_TO_DATE = _converter("date", "pd.to_datetime(parse_times({}))")
+_TO_NUMBER = _converter("number")
+_TO_DATE = _converter("date")
 _CONTAINS = "{0}.str.contains({1}, case=False, regex=False, na=False)"
 _REPLACE = "{0}.str.replace({1}, {2}, regex=False)"
 _F = Function
@@ -478,7 +472,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("is_empty(value)", "True if the value is missing or an empty string.", "boolean", is_empty),
     _F("number(text)", "Converts text to a number.", "number", _TO_NUMBER),
     _F("decimal(number, digits)", "Rounds to an exact decimal type.", "number", _decimal),
-    _F("text(value)", "Converts any value to text.", "text", _converter("text", "{}")),
+    _F("text(value)", "Converts any value to text.", "text", _converter("text")),
     _F("date(text, …)", 'Parses text such as "2024-01-31", or builds date(year, month, day).',
        "date", _date),
     _F("round(number, digits=0)", "Rounds as Excel does; ties round away from zero.", "number",
@@ -550,7 +544,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("add_months(date, months)", "Adds months; January 31 plus 1 is the end of February.",
        "date", _add_months),
     _F("duration(text)", 'Parses text such as "7:30" or "90min"; a number is days.', "duration",
-       _converter("duration", "parse_durations({})")),
+       _converter("duration")),
     _F("hours(duration)", "A duration in hours: 7:30 is 7.5.", "number",
        "({0}.dt.total_seconds() / 3600)"),
     _F("env(name)", "A flow parameter or environment variable.", "unknown", _unset_variable),

@@ -24,6 +24,13 @@ _DECIMAL_MATH = 'decimal_math({}, "{}", {})'
 _SHORT_CODE = 1000
 """A longer chain of `decimal_math` calls might be nested too deeply for Python."""
 
+_PARSERS = {
+    "number": "parse_numbers(plain_numbers({}))",
+    "date": "pd.to_datetime(parse_times(iso_dates({})))",
+    "duration": "parse_durations({})",
+}
+ADD_COLON = 'For 08:30, write duration(concat(left(…, 2), ":", right(…, 2))).'
+
 _NOUNS: dict[Kind, str] = {
     "number": "a number", "text": "text", "date": "a date", "boolean": "true or false",
     "other": "a value of another type", "unknown": "an empty value", "duration": "a duration",
@@ -351,6 +358,26 @@ class Scope:
                 raise (error if error.span else self.placed(error, value.span)) from None
         return self._calculated_to(kind, value)
 
+    def parsed(self, kind: Kind, text: Value) -> Value:
+        """Parse calculated strings, and name those that become empty where ``if`` chooses them."""
+        self.may_gain_na = True
+        table, code = self.table, _PARSERS[kind].format(text.code)
+        if table.frame is None:
+            return Value(code, kind)
+        frames = {table.name: table.frame}
+        texts, results = evaluate(text.code, frames).astype("string"), evaluate(code, frames)
+        is_lost = results.isna() & texts.str.contains(r"\S", na=False)
+        for condition in self.conditions:
+            is_lost &= evaluate(condition, frames)
+        if is_lost.any():
+            places = _columns.cells(texts, is_lost.to_numpy(bool, na_value=False), table.after_row)
+            table.warn(f"Text that is not {_NOUNS[kind]} counts as empty: {places}.")
+        if kind == "number":
+            used = (name for name in table.frame.columns if table.column(name) in text.code)
+            _columns.warn_of_unclear_separator(table, next(used, "the result"), texts)
+            _columns.warn_of_rounding(table, f"plain_numbers({text.code})")
+        return Value(code, kind, has_zone=hasattr(results.dtype, "tz"))
+
     def _duration(self, value: Value) -> Value:
         if isinstance(value.constant, str):
             if (duration := _columns.read_duration(value.constant)) is None:
@@ -370,10 +397,10 @@ class Scope:
             days = self.to("number", value).within()
             code = f'pd.to_timedelta(np.round({days} * 864e8), unit="us")'
         elif value.kind == "text":
-            code = f"parse_durations({value.code})"
-            if value.column is not None:
-                advice = _ADVICE["duration"]
-                _columns.converted(self.table, value.column, code, "duration", advice, self.field)
+            if value.column is None:
+                return self.parsed("duration", self.series(value))
+            code, advice = f"parse_durations({value.code})", _ADVICE["duration"]
+            _columns.converted(self.table, value.column, code, "duration", advice, self.field)
         elif self.is_clock(value):
             return Value(f"since_midnight({self.series(value).code})", "duration", span=value.span)
         elif value.kind in ("duration", "unknown"):
@@ -454,6 +481,11 @@ class Scope:
     def on_clock(self, value: Value) -> Value:
         """Return dates, times of day or durations as timestamps, of which only the time counts."""
         if value.kind != "duration" and not self.holds_times(value):
+            if value.kind == "text" and value.column:
+                self.table.warn_if(
+                    f'{value.code}.astype("string").str.contains("^[0-9]{{4}}$", na=False)',
+                    f'Column "{value.column}" has text such as 1930, which is a year. {ADD_COLON}',
+                )
             return self.to("date", value)
         spans = self.series(self._duration(value)).within()
         if value.kind == "duration":

@@ -58,7 +58,8 @@ def order_kind(values: Any, is_compared: bool = False) -> str:
         return "text"  # which gives the same order
     if not is_compared and have_one_notation(values):
         return "text"
-    if matching_share(iso_dates(values), r"\d{4}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+)?") >= 0.5:
+    timestamp = rf"\d{{4}}-[01]?\d-[0-3]?\d(?:[ T]\d+:[-+:.\dZ]+| {CLOCK})?"
+    if matching_share(iso_dates(values), timestamp) >= 0.5:
         return "date"
     return "duration" if is_clock_text(values) else "text"
 
@@ -66,7 +67,7 @@ def order_kind(values: Any, is_compared: bool = False) -> str:
 def have_one_notation(values: Any) -> bool:
     """Return whether all strings are ISO timestamps that differ only in their date and time."""
     first = next((cell for cell in values.dropna().astype("string") if cell.strip()), "")
-    match = re.fullmatch(r"(\d{4}-\d\d-\d\d[ T][\d:.]+)(.*)", first.strip())
+    match = re.fullmatch(r"(\d{4}-\d\d-\d\d[ T][\d:.]+)((?!.*[AaPp]\.?[Mm]\.?$).*)", first.strip())
     pattern = match and re.sub(r"\d", r"\\d", re.escape(match[1])) + re.escape(match[2])
     return bool(pattern) and matching_share(values, str(pattern)) == 1
 

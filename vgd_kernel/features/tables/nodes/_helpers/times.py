@@ -46,12 +46,17 @@ def zone_of(moments: Any, local: Any) -> datetime.tzinfo | None:
 def read_times(cells: Any, format: str, utc: bool = False) -> pd.Series:
     """Parse dates in a format; 24:00 is the end of a day, and invalid cells become empty."""
     times: pd.Series = pd.to_datetime(cells, format=format, errors="coerce", utc=utc)
-    if not cells[times.isna()].astype("string").str.contains("[ T]24:00").any():
+    if format == "ISO8601" and times.count() and times.min().year < 1500:  # 0830 is no year
+        times = times.mask(cells.astype("string").str.fullmatch(r"(?:0\d|1[0-4])\d\d", na=False))
+    if not cells[times.isna()].astype("string").str.contains(r"[ T]24:00|\d.?[AaPp]\.?[Mm]").any():
         return times
     texts = cells.astype("string")
+    if format == "ISO8601":
+        parts = texts.str.extract(r"^(\S* ?)(.*)")
+        texts = parts[0] + plain_clocks(parts[1])
     early = texts.str.replace(r"([ T])24(:00[:.0]*(?:$|[-+Z ]))", r"\g<1>00\2", regex=True)
     times = pd.to_datetime(early, format=format, errors="coerce", utc=utc)
-    return times.add((early != texts).to_numpy("int64", na_value=0).astype("timedelta64[D]"))
+    return times.add((early != texts).to_numpy(bool, na_value=False).astype("timedelta64[D]"))
 
 
 def parse_times(values: Any, format: str = "ISO8601") -> Any:
