@@ -90,7 +90,7 @@ def time_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
 
 
 @lru_cache(256)
-def _shape_conflict(cell: str | int | None, stored: Any, name: str, type: str) -> str:
+def _shape_conflict(cell: Any, stored: Any, name: str, type: str) -> str:
     own, usual = time_format(cell), time_format(stored)
     if own != "iso" and isinstance(cell, str) and cell.strip() and TIME_TYPE.match(type):
         return (

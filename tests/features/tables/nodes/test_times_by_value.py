@@ -357,3 +357,5 @@ def test_times_that_sql_orders_wrongly_are_reported(clause, time):
 def test_timestamps_as_text_are_sorted_by_value_beside_an_empty_cell(is_streamed, times):
     cells = [*(f"2024-03-30 {time}" for time in times), None]
     assert outcome(source(t=cells[::-1]).sort_rows("t"))[0]["t"].to_pylist() == cells
+    parsed, _ = outcome(source(t=cells).dates_and_text("t", action="read"))
+    assert parsed["t"][0].as_py() < parsed["t"][1].as_py()

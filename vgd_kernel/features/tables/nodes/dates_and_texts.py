@@ -373,8 +373,6 @@ def _unread(table: Table, source: str, format: str) -> int:
 
 def _guess(table: Table, name: str, order: Order) -> str:
     """Return the format that reads most of a column."""
-    import pandas as pd
-
     if table.frame is None:
         raise FieldError(
             "The input table is not available, so its date format is unknown. Connect a readable "
@@ -394,7 +392,7 @@ def _guess(table: Table, name: str, order: Order) -> str:
     )
     numeric = {"day": [day_first], "month": [month_first]}.get(order, [day_first, month_first])
     formats = [*numeric, "ISO8601", *(format + time for format in _UNAMBIGUOUS)]
-    read = {f: pd.to_datetime(values, format=f, errors="coerce", utc=True) for f in formats}
+    read = {f: functions()["read_times"](values, f, utc=True) for f in formats}
     best = max(formats, key=lambda format: read[format].count())
     if order == "auto" and best == day_first and sign != ".":  # with points, the day is first
         differs = (read[day_first] != read[month_first]) & read[day_first].notna()

@@ -263,6 +263,7 @@ __all__ = (
     "parse_durations",
     "parse_times",
     "period_start",
+    "read_times",
     "since_midnight",
     "zone_of",
 )
