@@ -142,3 +142,14 @@ def test_a_small_table_of_another_type_is_streamed_along(is_streamed, large, sma
     assert result["x"].to_pylist() == expected
     assert "runs in memory" not in log
     assert ("become floats" in log) == (small == 2.5)
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_keys_as_text_and_as_integers_are_streamed(is_streamed, order):
+    first, second = (["978", "007", "97X"], [978, 7, 5])[::order]
+    parquet.write_table(pa.table({"k": second, "n": [1, 2, 3]}), "other.parquet")
+    table = source(k=first)
+    result, log = outcome(table.join_tables(table.flow.read_table("other.parquet"), on="k"))
+    assert result.to_pydict() == {"k": first, "n": [1, None, None]}
+    assert '"007"' in log
+    assert "runs in memory" not in log

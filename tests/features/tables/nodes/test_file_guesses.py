@@ -246,3 +246,16 @@ def test_codes_that_a_spreadsheet_shortened_are_reported(is_streamed, other):
     rows = f"{other},2\n" * 20_000
     Path("in.csv").write_text(f"ean,n\n{rows}4.00638E+12,1\n{rows}")
     assert "may have dropped" in outcome(Flow().read_table("in.csv"))[1]
+
+
+def test_a_month_among_compact_dates_is_reported():
+    reading = read_table(b"id,d\n1,20240131\n2,202411\n", Options(types={"d": "day"}))
+    assert reading.frame["d"].isna().tolist() == [False, True]
+    assert "202411" in reading.warnings[0]
+
+
+def test_a_sheet_that_may_sum_up_the_others_is_reported():
+    with pd.ExcelWriter("in.xlsx") as book:
+        for name in ("North", "Total"):
+            pd.DataFrame({"n": [1]}).to_excel(book, sheet_name=name, index=False)
+    assert '"Total"' in read_table("in.xlsx", Options(sheet="*")).warnings[0]

@@ -359,3 +359,18 @@ def test_timestamps_as_text_are_sorted_by_value_beside_an_empty_cell(is_streamed
     assert outcome(source(t=cells[::-1]).sort_rows("t"))[0]["t"].to_pylist() == cells
     parsed, _ = outcome(source(t=cells).dates_and_text("t", action="read"))
     assert parsed["t"][0].as_py() < parsed["t"][1].as_py()
+
+
+@pytest.mark.parametrize(
+    ("format", "cells", "expected"),
+    [
+        ("%Y%m%d", ["20240131", "202411"], None),
+        ("%m%d%Y", ["01312024", "1122024"], pd.Timestamp("2024-01-12")),
+        ("%d.%m.%Y %H%M", ["1.2.2024 1030", "1.2.2024 130"], pd.Timestamp("2024-02-01 01:30")),
+    ],
+)
+def test_a_short_date_without_separators_is_not_misread(is_streamed, format, cells, expected):
+    table = source(t=cells).dates_and_text("t", action="read", order="format", format=format)
+    result, log = outcome(table)
+    assert result["t"][1].as_py() == expected
+    assert (cells[1] in log) == (expected is None)

@@ -406,5 +406,5 @@ def subtotal_warning(number: int, label: str) -> str:
     """Return the warning about a row that may be a total."""
     return (
         f"Row {number} ({quoted(label)}) may be a total or subtotal but was read as data, so sums "
-        'may count values twice. Exclude it with "Footer rows" or a filter.'
+        'may count values twice. Exclude it with "Footer rows" or a filter. There may be more.'
     )

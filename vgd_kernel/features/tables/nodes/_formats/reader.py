@@ -5,6 +5,7 @@ Where the files disagree about a column's type or notation, it rereads them or w
 
 from __future__ import annotations
 
+import re
 import tempfile
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
@@ -34,6 +35,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.partitions import contradicts
+from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -132,6 +134,9 @@ def _sheets(source: Source, options: Options) -> list[Part]:
     if hidden:
         advice = 'To read one, enter its name in "Sheet or table".'
         parts[0][1].warnings.append(f"Hidden sheets were skipped: {listed(hidden)}. {advice}")
+    if names[1:] and (totals := [x for x in names if re.match(f"{TOTAL}|summary$", x)]):
+        advice = "If they sum up the others, filter their rows out."
+        parts[0][1].warnings.append(f"These sheets were read as data: {listed(totals)}. {advice}")
     taken = dict.fromkeys(name for _, part in parts for name in part.frame.columns)
     column = unique_names([*taken, "sheet"])[-1]
     return [

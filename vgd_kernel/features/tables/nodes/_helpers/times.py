@@ -6,6 +6,7 @@ It also rounds times down to periods, and adds rows for the periods that a time 
 from __future__ import annotations
 
 import datetime
+import re
 import zoneinfo
 from typing import Any
 
@@ -43,8 +44,22 @@ def zone_of(moments: Any, local: Any) -> datetime.tzinfo | None:
     return None
 
 
+def full_width(cells: Any, format: str) -> Any:
+    """Restore a lost leading zero, and empty shorter cells; to %Y%m%d, 202411 is January 1."""
+    if "%j" in format:  # its digits may precede the others
+        return cells
+    for run in re.finditer(r"(?:%[Yy])?(?:%[mdHIMS]){2,}(?:%[YymdHIMS])*", format):
+        width, cells = len(run[0]) + 2 * run[0].count("Y"), cells.astype("string")
+        start, end = r"\D" if run.start() else "^", "$" if run.end() == len(format) else ""
+        if not run[0].startswith("%Y"):
+            cells = cells.str.replace(rf"({start})(\d{{{width - 1}}})\b", r"\g<1>0\2", regex=True)
+        cells = cells.where(cells.str.contains(rf"{start}\d{{{width}}}{end}", na=False))
+    return cells
+
+
 def read_times(cells: Any, format: str, utc: bool = False) -> pd.Series:
     """Parse dates in a format; 24:00 is the end of a day, and invalid cells become empty."""
+    cells = full_width(cells, format)
     times: pd.Series = pd.to_datetime(cells, format=format, errors="coerce", utc=utc)
     if format == "ISO8601" and times.count() and times.min().year < 1500:  # 0830 is no year
         times = times.mask(cells.astype("string").str.fullmatch(r"(?:0\d|1[0-4])\d\d", na=False))

@@ -31,7 +31,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
     refuse_if,
     visible,
 )
-from vgd_kernel.features.tables.plan.lowering.reference import TABLE
+from vgd_kernel.features.tables.plan.lowering.reference import TABLE, parsable
 from vgd_kernel.features.tables.plan.lowering.row_steps import translate
 from vgd_kernel.model.python.syntax import parse_python
 
@@ -139,7 +139,10 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
     """Return the query for "join tables"."""
     if step.how == "append":
         return lower_append(step, left, right)
-    tables = [Table("first", left.sample), Table(TABLE, right.sample)]
+    tables = [
+        Table("first", parsable(step, left.sample)),
+        Table(TABLE, parsable(step, right.sample)),
+    ]
     match parse_python(step.statements(tables, "first").lines[-1]).body:
         case [ast.Assign(value=ast.Call(ast.Name("join_rows"), [_, second], keywords))]:
             options = {str(each.arg): ast.literal_eval(each.value) for each in keywords}
@@ -179,7 +182,7 @@ def _join(
     how: str,
     ignore: Sequence[str] = (),
 ) -> Query:
-    has_text = any(is_text(probes[0][name]) for name in on)
+    has_text = any(is_text(probe[name]) for probe in probes for name in on)
     checks = JoinChecks(step, on, has_text=has_text, is_second_large=_is_far_smaller(*tables))
     pairs = [_key_pair(probes, name, ignore, is_merged=how in ("right", "outer")) for name in on]
     left, right = (
@@ -187,7 +190,12 @@ def _join(
             _adding({key: pair[side] for key, pair in zip(checks.keys, pairs, strict=True)}),
             [tables[side]],
             reads=frozenset(on),
-            checks=checks.empty_keys(which, probes[side]),
+            checks=checks.empty_keys(which, probes[side])
+            + [
+                _has_integers(x)
+                for x in on
+                if is_text(probes[side][x]) and not is_text(probes[1 - side][x])
+            ],
         )
         for side, which in enumerate(("first", "second"))
     )
@@ -236,6 +244,11 @@ def _key_pair(
     first, second = (probe[name] for probe in probes)
     is_same = first.dtype == second.dtype and kind_of(first) == kind_of(second)
     if is_same or not is_merged:
+        if not ignore and {"text" if is_text(x) else x.dtype.kind for x in (first, second)} == {
+            "text",
+            "i",
+        }:
+            return [pl.col(name).cast(pl.String)] * 2
         if is_text(first) and is_text(second):
             code = Table(TABLE).column(name)
             code = f"key_text({code}, {list(ignore)})" if ignore else code
@@ -251,6 +264,18 @@ def _key_pair(
     raise NotLowered(
         f'Only pandas can match the types of "{name}", {first.dtype} and {second.dtype}.'
     )
+
+
+def _has_integers(name: str) -> Check:
+    """Return the check of text keys that meet integers; without any, pandas reports the types."""
+    count = pl.col(name).str.contains("^[0-9]+$").sum()
+
+    def judge(evidence: Evidence) -> list[str]:
+        if not evidence.counts["rows"]:
+            raise NotLowered(f'Only pandas can match the text in "{name}" with numbers.')
+        return []
+
+    return Check(lambda table, _: table.select(rows=count), judge)
 
 
 def _adding(columns: dict[str, pl.Expr]) -> Callable[[pl.LazyFrame], pl.LazyFrame]:

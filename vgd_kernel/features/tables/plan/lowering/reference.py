@@ -97,6 +97,8 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
         names, text = [step.column], _MOMENT.strftime(step.format if has_format else "%Y-%m-%d")
     elif isinstance(step, FilterRows):
         names, text = _compared_as_numbers(step, probe), "1"
+    elif isinstance(step, JoinTables):
+        names, text = [name for key in step.keys for name in (key.column, key.other)], "1"
     texts = (name for name in names if name in probe and is_strings(probe[name]))
     changed = {name: probe[name].where(probe[name].isna(), text) for name in texts}
     return probe.assign(**changed) if changed else probe
