@@ -174,3 +174,27 @@ def test_an_empty_last_record_is_treated_like_any_other(rows):
     data = b"a,b\n" + b"x,1\n" * rows + b",\n\n"
     assert "Skipped as empty" in read_table(data, Options()).warnings[0]
     assert len(read_table(data, Options(keeps_types=True)).frame) == rows + 1
+
+
+def test_the_precision_of_decimals_in_a_map_does_not_depend_on_them():
+    table = to_arrow(pd.DataFrame({"m": [[("a", Decimal("5.00"))]]}))
+    assert table["m"].type.item_type == pa.decimal128(38, 2)
+
+
+def test_a_filter_skips_the_partitions_of_nested_columns():
+    line = {"net": Decimal("1.50"), "at": pd.Timestamp("2024-01-31", tz="Asia/Tokyo"), "x": 0.5}
+    table = pa.table(
+        {
+            "lines": [[line, None], [], None],
+            "ref": [None, {"id": 2**60 + 1, "tags": ["a"]}, {"id": None}],
+            "n": [1, 2, 3],
+            "m": [1, None, 3],
+        }
+    )
+    for year in (2023, 2024):
+        Path(f"lake/year={year}").mkdir(parents=True)
+        parquet.write_table(table, f"lake/year={year}/a.parquet")
+    with Path("lake/year=2023/a.parquet").open("r+b") as file:
+        file.write(b"PAR1" + b"\xff" * 12)
+    result, _ = outcome(Flow().read_table("lake").filter_rows("year = 2024"))
+    assert result.drop_columns("year").equals(table)

@@ -36,7 +36,7 @@ LOST_NOTATION = "was converted, so its text is not as in the file"
 LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 TWO_DIGIT_YEARS = (
     "Column {} was read as dates with two-digit years, from 1969 to 2068. For other years, save "
-    "the file with four digits."
+    "the file with four digits. If they are codes, set the type to text."
 )
 DOUBTFUL_YEARS = (*range(1969, 1980), *range(2030, 2069))
 """With two digits, these may as well be due dates a century later, or births a century earlier."""
@@ -340,7 +340,8 @@ def warn_of_floats(table: Table, name: str | None) -> None:
     subject = f'Column "{name}"' if name else "A calculated value"
     table.warn(
         f"{subject} has decimals, which become floats of about 15 digits beside other floats. To "
-        "confirm this, convert them first with number(…) in a formula."
+        "confirm this, convert them first with number(…) in a formula. To stay exact, convert the "
+        "floats with decimal(…, 2)."
     )
 
 

@@ -6,9 +6,10 @@ gets excerpts that have nulls in the same columns, and decides the dtypes itself
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from itertools import chain, islice
+from itertools import accumulate, chain, islice
 from operator import contains
 from pathlib import Path
 from typing import Any
@@ -30,6 +31,9 @@ from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedE
 
 _UNNAMED_INDEX = "__index_level_0__"
 _HIVE_TYPES = (pl.Int64, pl.Float64, pl.String, pl.Date, pl.Boolean, pl.Datetime("us"))
+_PLAIN_PART = re.compile(
+    r"u?int|float|double|bool|(large_)?string$|date32|decimal128|timestamp\[[mu]s(, tz=[\w/]+)?\]"
+)
 _MAX_CATEGORY_BYTES = 900_000
 """From 1 MiB on, writers may stop listing the values at the start of a column."""
 
@@ -132,14 +136,25 @@ def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]
         if not (is_plain or (not is_alone and (is_range or index == _UNNAMED_INDEX))):
             raise NotScannedError(f"{file.name} has a pandas index. Save it with index=False.")
     for field in schema:
-        if pa.types.is_nested(field.type):
-            raise NotScannedError(f"Column {quoted(field.name)} is nested.")
-        if field.type == INTERVAL or pa.types.is_decimal256(field.type):
+        is_changed = pa.types.is_nested(field.type) and not _passes_through(field.type)
+        if is_changed or field.type == INTERVAL or pa.types.is_decimal256(field.type):
             raise NotScannedError(f"Column {quoted(field.name)} has the type {field.type}.")
         if (getattr(field.type, "tz", None) or "").endswith((":30", ":45")):  # polars panics
             raise NotScannedError(f"Column {quoted(field.name)} has a UTC offset with minutes.")
     fields = (field for field in schema if field.name != _UNNAMED_INDEX)
     return [(field.name, str(field.type).removeprefix("large_")) for field in fields]
+
+
+def _passes_through(kind: Any) -> bool:
+    """Return whether polars keeps the values of a nested type, or of one of its parts."""
+    if pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_struct(kind):
+        fields = map(kind.field, range(kind.num_fields))
+        return all(field.nullable and _passes_through(field.type) for field in fields)
+    return bool(_PLAIN_PART.match(str(kind)))
+
+
+def _count_leaves(kind: Any) -> int:
+    return sum(_count_leaves(kind.field(at).type) for at in range(kind.num_fields)) or 1
 
 
 def _check_categories(source: Any, categories: dict[str, Any]) -> None:
@@ -157,11 +172,14 @@ def _check_categories(source: Any, categories: dict[str, Any]) -> None:
 
 def _null_counts(source: Any) -> list[int]:
     metadata, names = source.metadata, source.schema_arrow.names
-    counts = [0] * len(names)
+    counts, kinds = [0] * len(names), source.schema_arrow.types
+    leaves = [0, *accumulate(map(_count_leaves, kinds))]
     for number in range(metadata.num_row_groups):
         group = metadata.row_group(number)
         for at, name in enumerate(names):
-            statistics = group.column(at).statistics
+            if kinds[at].num_fields:  # its dtype is the same with nulls
+                continue
+            statistics = group.column(leaves[at]).statistics
             if statistics is not None and statistics.has_null_count:
                 counts[at] += statistics.null_count
             elif group.num_rows:

@@ -24,6 +24,7 @@ from vgd_kernel.features.tables.nodes._formats.writing import (
     unsupported,
 )
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
+from vgd_kernel.features.tables.nodes._helpers.strings import has_parts
 from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.model.security.guard import Guard
@@ -42,6 +43,8 @@ def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
     if style.format == "parquet":  # the precision of decimals depends on all of their values
         objects = (column for _, column in sample.items() if column.dtype == object)
         return all(infer_dtype(column) in ("date", "string") for column in objects)
+    if any(map(has_parts, (column for _, column in sample.items()))):
+        return False  # their warnings need all rows
     return style.format in ("csv", "jsonl") and style.encoding in ("utf-8", "utf-8-sig")
 
 

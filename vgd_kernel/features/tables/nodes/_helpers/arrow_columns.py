@@ -267,7 +267,7 @@ def _type_with_maps(cells: list[Any]) -> Any:
     import pyarrow as pa
 
     try:
-        return pa.array(cells, from_pandas=True).type
+        return _widened(pa.array(cells, from_pandas=True).type)
     except (pa.ArrowInvalid, pa.ArrowTypeError):
         cells = [cell for cell in cells if pd.isna(cell) is not True]
         if all(isinstance(cell, dict) for cell in cells):
