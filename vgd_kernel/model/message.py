@@ -130,10 +130,22 @@ def _clone_other(value: Any, memo: dict[int, Any]) -> Any:
     """Copy a value that is not immutable or a plain dict or list. Share it if that fails."""
     try:
         copied = value.copy(deep=False) if _is_lazy_table(value) else copy.deepcopy(value, memo)
+        if type(value) is getattr(sys.modules.get("pandas"), "DataFrame", None):
+            _clone_nested_cells(copied, memo)
     except Exception:  # noqa: BLE001 - any type may refuse in any way; Node-RED shares it then
         copied = value
     memo[id(value)] = copied
     return copied
+
+
+def _clone_nested_cells(table: Any, memo: dict[int, Any]) -> None:
+    """Copy the lists and objects in a table's cells, which even a deep copy of it shares."""
+    numpy = sys.modules["numpy"]
+    for at, dtype in enumerate(table.dtypes):
+        cells = table.iloc[:, at].to_numpy() if dtype.name == "object" else ()
+        if not {dict, list, set, numpy.ndarray}.isdisjoint(map(type, cells)):
+            copies = (clone_value(cell, memo) for cell in cells)
+            table.isetitem(at, numpy.fromiter(copies, object, len(cells)))
 
 
 def _is_lazy_table(value: Any) -> bool:

@@ -198,3 +198,14 @@ def test_a_filter_skips_the_partitions_of_nested_columns():
         file.write(b"PAR1" + b"\xff" * 12)
     result, _ = outcome(Flow().read_table("lake").filter_rows("year = 2024"))
     assert result.drop_columns("year").equals(table)
+
+
+def test_a_change_to_a_nested_cell_stays_in_its_branch(is_streamed):
+    def discount(msg):
+        msg["payload"]["items"][0][0]["price"] -= 1
+        return msg
+
+    table = source(items=[[{"price": Decimal("10.00")}], None])
+    table.python(discount).write_table("other.parquet")
+    for result in (outcome(table.python(discount))[0], parquet.read_table("other.parquet")):
+        assert result["items"].to_pylist() == [[{"price": 9}], None]

@@ -467,6 +467,15 @@ def uuid_array(cells: Any, kind: Any) -> Any:
     return pa.array(map(_with_uuid_bytes, cells), _storage_type(kind)).cast(kind)
 
 
+def _without_arrays(cell: Any) -> Any:
+    """Replace each array by its type and items, whose ``repr`` is far faster."""
+    if type(cell) is np.ndarray:
+        return cell.dtype.str, _without_arrays(cell.tolist())
+    if type(cell) is dict:
+        return {key: _without_arrays(item) for key, item in cell.items()}
+    return list(map(_without_arrays, cell)) if type(cell) is list else cell
+
+
 def as_declared(frame: Any, *sources: Any) -> Any:
     """Undo `as_objects`, of a table or its sources, where the values still fit exactly."""
     notes = [text for each in sources or [frame] if (text := each.attrs.get(ARROW_TYPES))]
@@ -495,7 +504,9 @@ def as_declared(frame: Any, *sources: Any) -> Any:
             continue
         before, after = cells.tolist(), object_cells(array).tolist()
         with np.printoptions(threshold=2**62, floatmode="unique"):  # arrays have no plain ==
-            if repr(before) == repr(after) if field.type.num_fields else before == after:
+            if field.type.num_fields:
+                before, after = (repr(_without_arrays(each)) for each in (before, after))
+            if before == after:
                 result[field.name] = pd.arrays.ArrowExtensionArray(array)
     return result
 
