@@ -243,8 +243,11 @@ def with_stable_types(database: Database, messages: list[Bound]) -> Database:
 def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) -> Incoming:
     import pyarrow
 
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_stored
+
     try:
-        arrays = _arrays(value, dialect)
+        typed = as_stored(value) if hasattr(value, "itertuples") else value
+        arrays = _arrays(typed, dialect)
         columns = {column: _sql_type(array.type, dialect) for column, array in arrays.items()}
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
@@ -252,7 +255,7 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         losses = [*_lost_nanoseconds(arrays, dialect), *_widened(own, columns, dialect)]
         losses += _lost_orders(value)
         if dialect == "duckdb":
-            nested = {x: _objects(value, x) for x in arrays if "struct<" in str(arrays[x].type)}
+            nested = {x: _objects(typed, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
                 column: _as_json_cells(cells)
                 for column, cells in nested.items()
@@ -324,7 +327,6 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
     import pyarrow
 
     from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
-        as_declared,
         is_unscaled,
         mixes_booleans,
         offsets_as_text,
@@ -334,7 +336,6 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         names = dict.fromkeys(name for row in table for name in row)
         pairs = [(x, [native_value(scalar(row.get(x)), zone=None) for row in table]) for x in names]
     elif hasattr(table, "itertuples"):
-        table = as_declared(table)
         levels = [name for name in table.index.names if name is not None and name not in table]
         pairs = list((table.reset_index(levels) if levels else table).items())
     else:

@@ -259,3 +259,18 @@ def test_a_sheet_that_may_sum_up_the_others_is_reported():
         for name in ("North", "Total"):
             pd.DataFrame({"n": [1]}).to_excel(book, sheet_name=name, index=False)
     assert '"Total"' in read_table("in.xlsx", Options(sheet="*")).warnings[0]
+
+
+@pytest.mark.parametrize("rows", [3, 30_000])
+@pytest.mark.parametrize(
+    ("lines", "warns"),
+    [
+        ('1,",5\n2,",6\n', True),
+        ('1,"big,5\n2,nut,6\n3,pipe 6",7\n', True),
+        ('1,"Elm Street 1\nSalem, OR",5\n', False),
+    ],
+)
+def test_quotes_that_join_rows_warn(rows, lines, warns, is_streamed):
+    Path("in.csv").write_text("k,item,n\n" + "0,bolt,1\n" * rows + lines + "0,bolt,1\n" * rows)
+    _, log = outcome(Flow().read_table("in.csv"))
+    assert (f'"item" on line {rows + 2} holds lines that look like rows' in log) == warns

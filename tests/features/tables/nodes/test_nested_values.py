@@ -187,6 +187,9 @@ def test_a_filter_skips_the_partitions_of_nested_columns():
         {
             "lines": [[line, None], [], None],
             "ref": [None, {"id": 2**60 + 1, "tags": ["a"]}, {"id": None}],
+            "map": pa.array([[("b", 1), ("a", None)], [], None], pa.map_(pa.string(), pa.int8())),
+            "required": pa.array([[1], [], None], pa.list_(pa.field("element", pa.int8(), False))),
+            "key": pa.array([{"a": 1}, None, None], pa.struct([pa.field("a", pa.int8(), False)])),
             "n": [1, 2, 3],
             "m": [1, None, 3],
         }
@@ -209,3 +212,39 @@ def test_a_change_to_a_nested_cell_stays_in_its_branch(is_streamed):
     table.python(discount).write_table("other.parquet")
     for result in (outcome(table.python(discount))[0], parquet.read_table("other.parquet")):
         assert result["items"].to_pylist() == [[{"price": 9}], None]
+
+
+PRICED = pa.array(
+    [[{"net": Decimal("1.50"), "n": None}, {"net": Decimal("2.00"), "n": 1}]],
+    pa.list_(pa.struct({"net": pa.decimal128(10, 2), "n": pa.int16()})),
+)
+
+
+def edited(node, code):
+    return node.python(f"d = msg['payload']\nmsg['payload'] = {code}\nreturn msg")
+
+
+def test_lists_that_python_rebuilds_stay_lists_and_are_written_with_their_type():
+    node = edited(source(a=PRICED, k=[1]), "d.assign(a=[[x[0]] for x in d.a])").sort_rows("k")
+    table, log = outcome(edited(node, "d.assign(a=[x + x for x in d.a])"))
+    assert table["a"].type == PRICED.type
+    assert table["a"].to_pylist() == [[{"net": Decimal("1.50"), "n": None}] * 2]
+    assert not log
+
+
+@pytest.mark.parametrize("item", [{"net": None, "n": 1.5}, {"net": None, "n": 1, "new": 2}])
+def test_items_that_no_longer_fit_their_type_keep_their_values(item):
+    table, log = outcome(edited(source(a=PRICED), f"d.assign(a=[[{item}]])"))
+    assert table["a"].to_pylist() == [[item]]
+    assert '"a" has lists or objects without a declared type' in log
+    assert 'fields in "a" got Parquet\'s type null' in log
+
+
+def test_a_map_keeps_a_repeated_key(is_streamed):
+    maps = pa.array([[("a", 1), ("a", 2)]], pa.map_(pa.string(), pa.int8()))
+    assert outcome(source(m=maps, k=[1]).filter_rows("k = 1"))[0]["m"].chunk(0) == maps
+
+
+def test_searching_lists_as_text_warns(is_streamed):
+    _, log = outcome(source(a=[["coconuts"]]).filter_rows("contains(a, 'nuts')"))
+    assert 'The lists in column "a" are searched as text' in log

@@ -497,7 +497,7 @@ def test_a_shortened_sheet_name_is_reported_exactly():
 
 def test_lists_without_items_get_a_warning_in_parquet():
     [warning] = written("t.parquet", {"tags": [[], None]})
-    assert '"tags" got Parquet\'s item type null' in warning
+    assert '"tags" got Parquet\'s type null' in warning
 
 
 @pytest.mark.parametrize("path", ["s-{}.parquet", "{}/s.parquet", "day={}/all/s.parquet"])

@@ -127,6 +127,11 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         if name in ("if", "coalesce", "min", "max") and value.kind == "number":
             scope.note_decimal_form(value, arguments, lambda exact: write(scope, exact))
         return value
+    if name == "contains" and arguments[0].column and has_lists(scope.table, arguments[0].column):
+        scope.table.warn(
+            f'The lists in column "{arguments[0].column}" are searched as text, so a part of an '
+            "item matches too. To compare whole items, split them into rows."
+        )
     if name in _BY_ROW and any(each.constant is UNDEFINED for each in arguments[1:]):
         return _by_row(scope, name, arguments)
     return _from_template(scope, name, function.code, arguments)

@@ -212,10 +212,11 @@ class WriteTable(TableFileNode):
         def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
             from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
             from vgd_kernel.features.tables.nodes._formats.writing import change_notes, write
+            from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_stored
 
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
-            frame = to_table(table_payload(msg))
+            frame = as_stored(to_table(table_payload(msg)))
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             notes.update(
                 change_notes(frame, self.file_style().of(name).format, is_query="sql" in msg)

@@ -76,6 +76,7 @@ def scan_parquet(files: Sequence[File], options: Options, scratch: Path) -> Scan
             rows += count
             try:
                 _check_categories(source, categories)
+                _check_maps(source)
                 if pattern not in excerpts:
                     excerpts[pattern] = read_excerpt(file, source, nulls)
                     intact = intact or (file if count else None)
@@ -147,9 +148,9 @@ def _columns(schema: Any, file: File, *, is_alone: bool) -> list[tuple[str, str]
 
 def _passes_through(kind: Any) -> bool:
     """Return whether polars keeps the values of a nested type, or of one of its parts."""
-    if pa.types.is_list(kind) or pa.types.is_large_list(kind) or pa.types.is_struct(kind):
+    if str(kind).startswith(("list<", "large_list<", "struct<", "map<")):
         fields = map(kind.field, range(kind.num_fields))
-        return all(field.nullable and _passes_through(field.type) for field in fields)
+        return all(_passes_through(field.type) for field in fields)
     return bool(_PLAIN_PART.match(str(kind)))
 
 
@@ -168,6 +169,25 @@ def _check_categories(source: Any, categories: dict[str, Any]) -> None:
                     categories.setdefault(name, own)
                 ):
                     raise NotScannedError(f"The categories of column {quoted(name)} may vary.")
+
+
+def _check_maps(source: Any) -> None:
+    """Raise if a map repeats a key, of which polars would keep only the last value."""
+    for name in (field.name for field in source.schema_arrow if "map<" in str(field.type)):
+        if any(_repeats_key(batch[name]) for batch in source.iter_batches(columns=[name])):
+            raise NotScannedError(f"A map in column {quoted(name)} repeats a key.")
+
+
+def _repeats_key(cells: Any) -> bool:
+    if "map<" not in str(cells.type):
+        return False
+    if pa.types.is_struct(cells.type):
+        return any(map(_repeats_key, cells.flatten()))
+    if pa.types.is_map(cells.type):
+        keys = pl.Series(pa.ListArray.from_arrays(cells.offsets, cells.keys))
+        if (keys.list.n_unique() < keys.list.len()).any():
+            return True
+    return _repeats_key(cells.values)
 
 
 def _null_counts(source: Any) -> list[int]:

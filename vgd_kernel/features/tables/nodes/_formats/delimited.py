@@ -78,6 +78,7 @@ _DIGITS = pa.large_binary()
 """Numeric columns are read as binary, which skips UTF-8 validation."""
 
 _MAX_THREADS = 8
+_MAX_REPEAT = 1000  # in Arrow's regular expressions
 _CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
 _ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S(\.%f)?)?)?")
 
@@ -124,7 +125,24 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
             _keep_empty_strings(cells, text, dialect, lines)
         note_empty_strings(pa.BufferReader(text.encode()), options, reading)
     cells.decimal = "" if reading.guesses["separator"] == ";" else "."
+    reading.warnings += _swallowed_rows(cells, reading.guesses["separator"])
     return cells
+
+
+def _swallowed_rows(cells: Cells, separator: str) -> Iterator[str]:
+    """Warn of a cell whose lines would be whole rows without its quotes, such as ditto marks."""
+    mark, last = rf"\x{{{ord(separator):x}}}", len(cells.columns) - 1
+    for at, column in enumerate(cells.columns if 0 < last <= _MAX_REPEAT else ()):
+        if column.texts is None or not holds(column.texts, b"\n"):
+            continue
+        cell = rf"[^{mark}\n]*"
+        start, row, end = (f"({cell}{mark}){{{n}}}{cell}" for n in (last - at, last, at))
+        are_rows = pc.match_substring_regex(column.texts, rf"^{start}\n({row}\n)*{end}$")
+        if (first := pc.index(are_rows, True).as_py()) >= 0:
+            yield (
+                f"A quoted cell of column {quoted(column.name)} on line {cells.rows[first]} holds "
+                'lines that look like rows. If they are, turn off "Cells may be quoted".'
+            )
 
 
 def note_empty_strings(file: Any, options: Options, reading: Reading) -> None:

@@ -171,10 +171,10 @@ def write(
             lost.append(
                 f"Without values or a type, {listed(names)} got Parquet's type null. {_SET_TYPE}"
             )
-        if names := [str(name) for name, x in frame.items() if _has_only_empty_lists(x)]:
+        if names := [str(name) for name, x in frame.items() if _has_untyped_part(x)]:
             lost.append(
-                f"Without items, the lists in {listed(names)} got Parquet's item type null. "
-                "To keep one type, convert them to text."
+                f"Without values, items or fields in {listed(names)} got Parquet's type null. "
+                'To keep one type, use CAST in "sql", or convert them to text.'
             )
     try:
         with ExitStack() as locks:
@@ -213,9 +213,9 @@ def write(
         raise TableError(f"Could not write {shown}: {reason}.") from error
 
 
-def _has_only_empty_lists(column: pd.Series[Any]) -> bool:
-    is_objects = column.dtype == object
-    return is_objects and pa.infer_type(column.to_numpy(), from_pandas=True) == pa.list_(pa.null())
+def _has_untyped_part(column: pd.Series[Any]) -> bool:
+    kind = pa.infer_type(column.to_numpy(), from_pandas=True) if column.dtype == object else ""
+    return bool(re.search(r": null[,>]", str(kind)))
 
 
 def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
@@ -308,6 +308,11 @@ def change_notes(frame: pd.DataFrame, format: Format, *, is_query: bool = False)
             yield (
                 f"Column {quoted(name)} has decimals without a declared type, as after split or "
                 "merge(), so its values decide the type. For fixed places, use round(…, 2)."
+            )
+        elif column.dtype == object and strings.has_parts(column):
+            yield (
+                f"Column {quoted(name)} has lists or objects without a declared type, as from JSON "
+                'or merge(), so its values decide the type. For a fixed one, use CAST in "sql".'
             )
 
 

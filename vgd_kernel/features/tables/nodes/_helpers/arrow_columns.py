@@ -11,6 +11,7 @@ from __future__ import annotations
 import datetime
 import json
 import re
+from decimal import Decimal
 from typing import Any
 
 import numpy as np
@@ -467,48 +468,78 @@ def uuid_array(cells: Any, kind: Any) -> Any:
     return pa.array(map(_with_uuid_bytes, cells), _storage_type(kind)).cast(kind)
 
 
-def _without_arrays(cell: Any) -> Any:
-    """Replace each array by its type and items, whose ``repr`` is far faster."""
-    if type(cell) is np.ndarray:
-        return cell.dtype.str, _without_arrays(cell.tolist())
+def _outline(cell: Any, takes_lists: bool) -> Any:
+    """Return a nested cell in a form whose ``repr`` shows what a conversion to Arrow changes."""
+    if cell is None or type(cell) in (str, int, float):
+        return cell
     if type(cell) is dict:
-        return {key: _without_arrays(item) for key, item in cell.items()}
-    return list(map(_without_arrays, cell)) if type(cell) is list else cell
+        return {key: _outline(item, takes_lists) for key, item in cell.items()}
+    if type(cell) in (list, tuple):
+        items = [_outline(item, takes_lists) for item in cell]
+        return items if takes_lists else type(cell)(items)
+    if isinstance(cell, np.ndarray | np.generic):
+        items = _outline(cell.tolist(), takes_lists) if cell.dtype == object else cell.tolist()
+        return items if takes_lists else (cell.dtype.str, items)
+    return ... if type(cell) is Decimal else cell  # Arrow refuses to round it
+
+
+def _in_type(column: Any, kind: Any, *, takes_lists: bool = False) -> Any:
+    """Return a column of Python objects in an Arrow type, or None if that changes a value."""
+    import pyarrow as pa
+
+    cells = column.to_numpy(na_value=None)
+    try:
+        if str(kind) == "time64[ns]" and pd.api.types.infer_dtype(cells) == "string":
+            array = pa.array(pd.to_timedelta(cells).as_unit("ns")).view(kind)
+        elif kind == pa.date32() and pd.api.types.infer_dtype(cells) == "string":
+            days = np.array([_INFINITE_DAYS.get(cell, cell) for cell in cells], "M8[D]")
+            array = pa.array(days.astype("int32"), mask=np.isnat(days)).view(kind)
+        elif "extension<arrow.uuid>" in str(kind):
+            array = uuid_array(cells, kind)
+        else:
+            array = _with_list_nans(pa.array(cells, kind), marks=False)
+    except (pa.ArrowException, TypeError, ValueError, OverflowError):
+        return None
+    before, after = cells.tolist(), object_cells(array).tolist()
+    if kind.num_fields:
+        before, after = ([repr(_outline(x, takes_lists)) for x in own] for own in (before, after))
+    return pd.arrays.ArrowExtensionArray(array) if before == after else None
+
+
+def _noted_schema(text: str) -> Any:
+    import pyarrow as pa
+
+    return pa.ipc.read_schema(pa.py_buffer(bytes.fromhex(text)))
 
 
 def as_declared(frame: Any, *sources: Any) -> Any:
-    """Undo `as_objects`, of a table or its sources, where the values still fit exactly."""
+    """Undo `as_objects`, of a table or its sources, where the values still fit exactly.
+
+    Python's lists stay until `as_stored`, because later Python nodes would get arrays for them.
+    """
     notes = [text for each in sources or [frame] if (text := each.attrs.get(ARROW_TYPES))]
     if not notes or not frame.columns.is_unique:
         return frame
-    import pyarrow as pa
-
     result = frame.copy(deep=False)
     result.attrs.pop(ARROW_TYPES, None)
-    schemas = (pa.ipc.read_schema(pa.py_buffer(bytes.fromhex(text))) for text in notes)
-    for field in (field for schema in schemas for field in schema):
+    for note, field in ((text, each) for text in notes for each in _noted_schema(text)):
         if field.name not in result.columns or result[field.name].dtype != object:
             continue
-        cells = frame[field.name].to_numpy(na_value=None)
-        try:
-            if str(field.type) == "time64[ns]" and pd.api.types.infer_dtype(cells) == "string":
-                array = pa.array(pd.to_timedelta(cells).as_unit("ns")).view(field.type)
-            elif field.type == pa.date32() and pd.api.types.infer_dtype(cells) == "string":
-                days = np.array([_INFINITE_DAYS.get(cell, cell) for cell in cells], "M8[D]")
-                array = pa.array(days.astype("int32"), mask=np.isnat(days)).view(field.type)
-            elif "extension<arrow.uuid>" in str(field.type):
-                array = uuid_array(cells, field.type)
-            else:
-                array = _with_list_nans(pa.array(cells, field.type), marks=False)
-        except (pa.ArrowException, TypeError, ValueError, OverflowError):
-            continue
-        before, after = cells.tolist(), object_cells(array).tolist()
-        with np.printoptions(threshold=2**62, floatmode="unique"):  # arrays have no plain ==
-            if field.type.num_fields:
-                before, after = (repr(_without_arrays(each)) for each in (before, after))
-            if before == after:
-                result[field.name] = pd.arrays.ArrowExtensionArray(array)
+        if (cells := _in_type(frame[field.name], field.type)) is not None:
+            result[field.name] = cells
+        elif field.type.num_fields:
+            note_columns(result, "nested", {field.name: note})
     return result
+
+
+def as_stored(frame: Any) -> Any:
+    """Like `as_declared`, for a file or a database: lists that Python has rebuilt fit too."""
+    frame = as_declared(frame)
+    for name, note in column_notes(frame, "nested", "O").items():
+        if frame.columns.is_unique and frame[name].dtype == object:
+            cells = _in_type(frame[name], _noted_schema(note).field(name).type, takes_lists=True)
+            frame = frame if cells is None else frame.assign(**{name: cells})
+    return frame
 
 
 __all__ = (

@@ -230,7 +230,13 @@ def copy_of_arrow(name: str, column: Any, dtype: Any) -> pd.Series[Any]:
 
 def _converted(column: pl.Series, dtype: Any) -> pd.Series[Any]:
     if isinstance(dtype, pd.ArrowDtype):
-        return pd.Series(pd.arrays.ArrowExtensionArray(column.to_arrow().cast(dtype.pyarrow_dtype)))
+        try:
+            array = column.to_arrow().cast(dtype.pyarrow_dtype)
+        except (pa.ArrowInvalid, pa.ArrowTypeError):
+            if "not null" not in dtype.name:  # polars has nulls in all fields of an empty struct
+                raise
+            array = pa.array(column.to_arrow().to_pylist(), dtype.pyarrow_dtype)
+        return pd.Series(pd.arrays.ArrowExtensionArray(array))
     if dtype is not None and dtype == np.dtype(object):
         if column.dtype == pl.Binary:  # see `from_pandas`
             return pd.Series([each and pickle.loads(each) for each in column], dtype=object)  # noqa: S301
