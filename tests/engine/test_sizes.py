@@ -59,3 +59,8 @@ def test_a_table_is_as_large_as_pandas_says():
     texts = ["sensor 1234"] * 1000
     table = pd.DataFrame({"n": range(1000), "text": texts, "any": pd.Series(texts, dtype=object)})
     assert estimated_bytes(table) == pytest.approx(table.memory_usage(deep=True).sum(), rel=0.05)
+
+
+def test_the_objects_inside_the_cells_of_a_table_count():
+    table = pd.DataFrame({"items": [np.array([{"note": "x" * 10_000}]) for _ in range(100)]})
+    assert estimated_bytes({"payload": table}) == pytest.approx(1_000_000, rel=0.1)

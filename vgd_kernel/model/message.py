@@ -129,23 +129,36 @@ def clone_value(value: Any, memo: dict[int, Any] | None = None) -> Any:
 def _clone_other(value: Any, memo: dict[int, Any]) -> Any:
     """Copy a value that is not immutable or a plain dict or list. Share it if that fails."""
     try:
-        copied = value.copy(deep=False) if _is_lazy_table(value) else copy.deepcopy(value, memo)
         if type(value) is getattr(sys.modules.get("pandas"), "DataFrame", None):
-            _clone_nested_cells(copied, memo)
+            copied = copy_table(value, lambda cell: clone_value(cell, memo))
+        else:
+            copied = copy.deepcopy(value, memo)
     except Exception:  # noqa: BLE001 - any type may refuse in any way; Node-RED shares it then
         copied = value
     memo[id(value)] = copied
     return copied
 
 
-def _clone_nested_cells(table: Any, memo: dict[int, Any]) -> None:
-    """Copy the lists and objects in a table's cells, which even a deep copy of it shares."""
+def copy_table(table: Any, copy_cell: Callable[[Any], Any]) -> Any:
+    """Copy a DataFrame or Series, and its mutable cells, which even a deep copy shares."""
     numpy = sys.modules["numpy"]
-    for at, dtype in enumerate(table.dtypes):
-        cells = table.iloc[:, at].to_numpy() if dtype.name == "object" else ()
-        if not {dict, list, set, numpy.ndarray}.isdisjoint(map(type, cells)):
-            copies = (clone_value(cell, memo) for cell in cells)
-            table.isetitem(at, numpy.fromiter(copies, object, len(cells)))
+
+    def copied(cell: Any) -> Any:
+        is_list = type(cell) is numpy.ndarray and cell.dtype.kind == "O" and cell.ndim == 1
+        return numpy.fromiter(map(copied, cell), object, len(cell)) if is_list else copy_cell(cell)
+
+    def is_mutable(cells: Any) -> bool:
+        return any(kind.__hash__ is None for kind in set(map(type, cells)))
+
+    result = table.copy(deep=not _is_lazy_table(table))
+    if table.ndim == 1:
+        if table.dtype == object and is_mutable(table):
+            return type(table)(copied(table.to_numpy()), table.index, object, table.name)
+    elif any(block.dtype == object for block in table._mgr.blocks):  # faster than its dtypes
+        for at, dtype in enumerate(table.dtypes):
+            if dtype.name == "object" and is_mutable(cells := table.iloc[:, at].to_numpy()):
+                result.isetitem(at, copied(cells))
+    return result
 
 
 def _is_lazy_table(value: Any) -> bool:

@@ -31,7 +31,7 @@ def _estimate(value: Any, left: list[int]) -> float:
         inside = sum(_estimate(item, left) for item in items if left[0] > 0)
         return getsizeof(value) + inside * len(value) / max(1, len(items))
     if kind.__name__ == "DataFrame" and (blocks := _blocks(value)):
-        return sum(_block_bytes(block.values) for block in blocks)
+        return sum(_block_bytes(block.values, left[0]) for block in blocks)
     held = getattr(value, "nbytes", None)
     return float(held) if isinstance(held, int) else _own_bytes(value)
 
@@ -41,11 +41,18 @@ def _blocks(frame: Any) -> Any:
     return getattr(getattr(frame, "_mgr", None), "blocks", ())
 
 
-def _block_bytes(values: Any) -> float:
+def _block_bytes(values: Any, left: int) -> float:
     if str(getattr(values.dtype, "char", "")) != "O" or not values.size:
         return float(values.nbytes)
     cells = values.flat[:: -(-values.size // _SAMPLE)]
-    return float(values.nbytes + sum(map(_own_bytes, cells)) * values.size / len(cells))
+    inside = sum(_cell_bytes(cell, left // 2) for cell in cells)  # a cell may hold a table
+    return float(values.nbytes + inside * values.size / len(cells))
+
+
+def _cell_bytes(cell: Any, left: int) -> float:
+    if type(cell).__name__ == "ndarray" and cell.dtype.kind == "O":  # a list from Arrow
+        cell = cell.tolist()
+    return max(_own_bytes(cell), _estimate(cell, [left]) if left > 0 else 0)
 
 
 def _own_bytes(value: Any) -> int:

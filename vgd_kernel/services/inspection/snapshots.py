@@ -1,8 +1,7 @@
 """Makes memory-limited copies of messages that later nodes cannot change.
 
-Unlike a clone, a snapshot also copies lists and dicts in the cells of a table, and does not copy
-large objects of unknown types, such as trained models. The data panel and run history both copy
-and truncate messages with this module.
+Unlike a clone, a snapshot does not copy large objects of unknown types, such as trained models.
+The data panel and run history both copy and truncate messages with this module.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ from types import FunctionType, ModuleType
 from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.message import IMMUTABLE, SHARED_KEYS, Message, clone_value
+from vgd_kernel.model.message import IMMUTABLE, SHARED_KEYS, Message, clone_value, copy_table
 from vgd_kernel.model.values.deferred import is_deferred
 
 SAMPLE_ITEMS = 1_000
@@ -97,39 +96,20 @@ class Snapshot:
                 for key, item in value.items() if kind is dict else enumerate(value):
                     copied[key] = self._copy(item)
         elif kind is tuple:
-            copied = tuple(map(self._copy, value))
+            is_flat = _ATOMS.issuperset(map(type, value))
+            copied = value if is_flat else tuple(map(self._copy, value))
         elif is_deferred(value):
             copied = value
         elif hasattr(value, "iloc"):
-            copied = self._copies[id(value)] = self._copy_table(value)
+            copied = self._copies[id(value)] = copy_table(value, self._copy)
+            blocks = (each for each in value._mgr.blocks if each.dtype == object)
+            self.object_cells += sum(each.values.size for each in blocks)
         elif _is_data(value) or _is_small(value):
             copied = self._copies[id(value)] = clone_value(value)
             self.is_shared |= copied is value and _has_state(value)
         else:
             copied, self.is_shared = value, True
         return copied
-
-    def _copy_table(self, table: Any) -> Any:
-        """Copy a DataFrame or a Series; from pandas 3 on, without copying its columns."""
-        copied = clone_value(table)
-        if table.ndim == 1:
-            return self._copy_cells(copied) if table.dtype == object else copied
-        if any(block.dtype == object for block in table._mgr.blocks):
-            for position, dtype in enumerate(table.dtypes):
-                column = table.iloc[:, position] if str(dtype) == "object" else None
-                if column is not None and (cells := self._copy_cells(column)) is not column:
-                    copied.isetitem(position, cells)
-        return copied
-
-    def _copy_cells(self, column: Any) -> Any:
-        cells = column.to_numpy()
-        self.object_cells += len(cells)
-        if not any(kind.__hash__ is None for kind in set(map(type, cells))):
-            return column
-        copies = cells.copy()
-        for row, cell in enumerate(cells):
-            copies[row] = self._copy(cell)
-        return type(column)(copies, index=column.index, name=column.name, dtype=object)
 
 
 @dataclass(slots=True, eq=False)
