@@ -286,10 +286,10 @@ class _SharedMethods:
         period_zone: Literal["warn", "keep", "drop"] = "warn", format: str = "%Y-%m-%d",
         zone: str = "UTC", from_zone: str = "", find: str = "", replacement: str = "",
         separator: str = "", piece: int = 1, pattern: str = "", width: int = 5, months: int = 1,
-        to: str = "", description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        to: str = "", field_names: Sequence[str] | None = None, description: str | None = None,
+        disabled: bool | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Transforms a date or text column, in place or into a new column."""
     def debug(

@@ -417,6 +417,10 @@ class Session:
                 fetched.restore_nested_zones(table.data.schema)
         last = script.statements[-1]
         for table in message.tables:
+            names = {name.strip('"`[]').lower() for name in (*script.names, *fetched.columns)}
+            used = (name for name in table.columns if name.lower() in names)
+            as_json = tuple(f'Column "{name}" was written as JSON' for name in used)
+            fetched.warnings.update(x for x in table.losses if x.startswith(as_json))
             nested = {DROPS_NESTED_ZONE.format(name): name for name in table.columns}
             for text in nested.keys() & table.losses:
                 name = f'"?{re.escape(nested[text])}"?'
@@ -439,9 +443,6 @@ class Session:
         fetched.warnings.update(
             x for x in losses if fetched.changed or NO_NANOSECONDS in x or NO_ORDER in x
         )
-        returned = tuple(f'Column "{name}" was written as JSON' for name in fetched.columns)
-        for table in message.tables:
-            fetched.warnings.update(x for x in table.losses if x.startswith(returned))
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)

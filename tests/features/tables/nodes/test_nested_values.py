@@ -248,3 +248,33 @@ def test_a_map_keeps_a_repeated_key(is_streamed):
 def test_searching_lists_as_text_warns(is_streamed):
     _, log = outcome(source(a=[["coconuts"]]).filter_rows("contains(a, 'nuts')"))
     assert 'The lists in column "a" are searched as text' in log
+
+
+MAPS = pa.array([[("a", 1), ("b", None)], [], None], pa.map_(pa.string(), pa.int16()))
+
+
+@pytest.mark.parametrize("rows", [slice(0, 3), slice(1, 3), slice(0, 0)])
+def test_named_keys_of_a_map_give_the_same_columns_every_day(rows):
+    node = source(m=MAPS[rows]).dates_and_text("m", action="columns", field_names=["b", "a"])
+    expected = pa.table({"m.b": pa.nulls(3, "int16"), "m.a": pa.array([1, None, None], "int16")})
+    assert outcome(node)[0].equals(expected[rows])
+
+
+def test_a_map_that_python_renamed_is_split_into_columns():
+    node = edited(source(m=MAPS), "d.rename(columns={'m': 'n'})")
+    table, _ = outcome(node.dates_and_text("n", action="columns"))
+    assert table["n.a"].to_pylist() == [1, None, None]
+
+
+@pytest.mark.parametrize("name", ["Attrs", "attrs", '"Attrs"', "payload.ATTRS"])
+def test_a_lookup_in_a_map_warns_in_sqlite(name):
+    sql = f"SELECT count(*) AS n FROM payload WHERE {name}->>'a' = 1"
+    assert "maps as lists of pairs" in outcome(source(Attrs=MAPS).sql(sql))[1]
+
+
+@pytest.mark.parametrize("zero", ["0", "0.0"])
+def test_a_plain_zero_among_decimals_keeps_them_exact(zero):
+    prices = source(a=[[Decimal("1.10"), Decimal("2.20")], []])
+    node = edited(prices, f"d.assign(t=[sum(x) or {zero} for x in d.a])")
+    table, _ = outcome(node.add_column("t", "t * 1.19").group_rows(t=col("t").sum()))
+    assert table["t"].to_pylist() == [Decimal("3.927")]

@@ -24,7 +24,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
+from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, text_field
@@ -169,6 +169,7 @@ class DatesAndTexts(TableStep):
             "separator": hint(when={"action": ["split", "rows"]}, half=True),
             "piece": hint(when={"action": ["split"]}, half=True),
             "pattern": hint(when={"action": ["extract"]}),
+            "fieldNames": hint(when={"action": ["columns"]}),
             "width": hint(when={"action": ["pad"]}),
         },
     )
@@ -205,6 +206,12 @@ class DatesAndTexts(TableStep):
         default=1, ge=-12_000, le=12_000, title="Months", description="A negative number subtracts."
     )
     to: Text = text_field("", title="New column", description="Leave empty to replace the column.")
+    field_names: ColumnNames = Field(
+        default=[],
+        alias="fieldNames",
+        title="Fields",
+        description="Leave empty for all that occur in the rows.",
+    )
 
     def write(self, table: Table) -> Iterator[str]:
         if not self.column:
@@ -224,7 +231,8 @@ class DatesAndTexts(TableStep):
             yield f"split_rows({table}, {literal(target)}, {source}, {literal(separator)})"
             return
         if self.action == "columns":
-            yield f"split_fields({table}, {literal(self.column)}, {literal(target)})"
+            arguments = ", ".join(map(literal, (self.column, target, self.field_names)))
+            yield f"split_fields({table}, {arguments})"
             return
         if self.action == "read":
             code = read_dates(table, self.column, self.order, self.format)

@@ -512,11 +512,24 @@ def _noted_schema(text: str) -> Any:
     return pa.ipc.read_schema(pa.py_buffer(bytes.fromhex(text)))
 
 
+def _with_one_number_type(frame: Any) -> Any:
+    """Convert the other numbers among Decimals, such as the 0 of ``sum([])``, to Decimals."""
+    for at in (at for at, dtype in enumerate(frame.dtypes) if dtype.name == "object"):
+        if not pd.api.types.infer_dtype(column := frame.iloc[:, at]).startswith("mixed"):
+            continue
+        kinds = set(map(type, cells := column.to_numpy(na_value=None)))
+        if Decimal in kinds and kinds <= {Decimal, int, float, np.int64, np.float64, type(None)}:
+            frame = frame.copy(deep=False)
+            frame.isetitem(at, np.array([x if x is None else Decimal(str(x)) for x in cells]))
+    return frame
+
+
 def as_declared(frame: Any, *sources: Any) -> Any:
     """Undo `as_objects`, of a table or its sources, where the values still fit exactly.
 
     Python's lists stay until `as_stored`, because later Python nodes would get arrays for them.
     """
+    frame = _with_one_number_type(frame)
     notes = [text for each in sources or [frame] if (text := each.attrs.get(ARROW_TYPES))]
     if not notes or not frame.columns.is_unique:
         return frame

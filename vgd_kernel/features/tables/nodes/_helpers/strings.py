@@ -169,23 +169,36 @@ def split_rows(table: Any, name: str, cells: Any, separator: str = "") -> Any:
     return rows
 
 
-def split_fields(table: Any, name: str, prefix: str) -> Any:
-    """Add a column for each field of objects; their own is removed if it has the prefix's name."""
+def _fields_of(column: Any, keys: Any) -> Any:
+    """Return a table of some fields of objects, or of all that occur."""
     import pyarrow as pa
+    from pyarrow import compute
 
-    if table[name].dtype.name.startswith("struct"):
-        fields = from_arrow(pa.table({prefix: pa.array(table[name])}).flatten())
-    else:
-        cells = table[name].to_numpy(object, na_value=None)
-        if table[name].dtype.name.startswith("map"):
-            cells = [dict(pairs or ()) for pairs in pa.array(table[name]).to_pylist()]
-        elif is_strings(table[name]):
-            with suppress(ValueError):
-                cells = [json.loads(cell or "null") for cell in cells]
-        if not all(cell is None or isinstance(cell, dict) for cell in cells):
-            raise ValueError(f'column "{name}" has other values than objects')
-        keys = dict.fromkeys(key for cell in cells for key in cell or ())
-        fields = make_table({f"{prefix}.{k}": [(x or {}).get(k) for x in cells] for k in keys})
+    if column.dtype.name.startswith("struct"):
+        fields = from_arrow(pa.table({"": pa.array(column)}).flatten())
+        fields = fields.rename(columns=lambda name: name[1:])
+        if missing := [key for key in keys if key not in fields]:
+            raise ValueError(f'column "{column.name}" has no field "{missing[0]}"')
+        return fields[keys] if keys else fields
+    if column.dtype.name.startswith("map"):
+        maps = pa.chunked_array(pa.array(column)).combine_chunks()
+        own = maps.cast(pa.list_(maps.type.field(0))).flatten().field(0)
+        chosen = pa.array(keys).cast(own.type) if keys else own.unique()
+        return from_arrow(pa.table({str(x): compute.map_lookup(maps, x, "last") for x in chosen}))
+    cells = column.to_numpy(object, na_value=None)
+    with suppress(ValueError):
+        if is_strings(column):
+            cells = [json.loads(cell or "null") for cell in cells]
+        cells = [dict(x) if type(x) is list and {*map(type, x)} <= {tuple} else x for x in cells]
+    if not all(cell is None or isinstance(cell, dict) for cell in cells):
+        raise ValueError(f'column "{column.name}" has other values than objects')
+    found = {str(key): key for cell in cells for key in cell or ()}
+    return make_table({k: [(x or {}).get(found.get(k, k)) for x in cells] for k in keys or found})
+
+
+def split_fields(table: Any, name: str, prefix: str, keys: Any = ()) -> Any:
+    """Add a column for each field of objects; their own is removed if it has the prefix's name."""
+    fields = _fields_of(table[name], list(dict.fromkeys(keys))).add_prefix(f"{prefix}.")
     if taken := [*table.columns.intersection(fields.columns)]:
         raise ValueError(f'there already is a column "{taken[0]}"')
     table = table.drop(columns=name) if name == prefix else table
