@@ -417,8 +417,8 @@ class Session:
                 fetched.restore_nested_zones(table.data.schema)
         last = script.statements[-1]
         for table in message.tables:
-            names = {name.strip('"`[]').lower() for name in (*script.names, *fetched.columns)}
-            used = (name for name in table.columns if name.lower() in names)
+            words = {name.strip('"`[]').lower() for name in (*script.names, *fetched.columns)}
+            used = (name for name in table.columns if name.lower() in words)
             as_json = tuple(f'Column "{name}" was written as JSON' for name in used)
             fetched.warnings.update(x for x in table.losses if x.startswith(as_json))
             nested = {DROPS_NESTED_ZONE.format(name): name for name in table.columns}
