@@ -430,6 +430,9 @@ class DuckDriver:
         if "Could not set lock" in text:
             advice = "A DuckDB file can be open in only one process at a time."
             return SqlError(f"DuckDB: {text} {advice}", "sql-time")
+        if re.search("Overflow in .*(DECIMAL|HUGEINT)", text):
+            advice = "Round long decimals, such as quotients, first: decimal(…, 6) in a formula."
+            text = f"{text.rstrip('.')}. It calculates with 38 digits. {advice}"
         return SqlError(f"DuckDB: {text}")
 
     def interrupt(self) -> None:

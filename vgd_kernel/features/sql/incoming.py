@@ -429,7 +429,7 @@ def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
         kind = "decimals" if array.type.scale else "integers"
         raise SqlError(
             f'Column "{column}" has {kind} with more digits than SQLite stores exactly. Convert it '
-            "to text, or use DuckDB."
+            f"to text, {'round it, ' * bool(array.type.scale)}or use DuckDB."
         )
     if type.startswith("TIMESTAMP"):
         return [cell and cell.isoformat() for cell in cells]

@@ -274,3 +274,9 @@ def test_quotes_that_join_rows_warn(rows, lines, warns, is_streamed):
     Path("in.csv").write_text("k,item,n\n" + "0,bolt,1\n" * rows + lines + "0,bolt,1\n" * rows)
     _, log = outcome(Flow().read_table("in.csv"))
     assert (f'"item" on line {rows + 2} holds lines that look like rows' in log) == warns
+
+
+def test_sheet_names_with_forbidden_characters_stay_apart():
+    node = source(a=[1]).write_table("a.xlsx", sheet="1/2").write_table("a.xlsx", sheet="1:2")
+    assert 'The sheet is named "1_2"' in outcome(node)[1]
+    assert list(pd.read_excel("a.xlsx", None, engine="calamine")) == ["1_2", "1_2 (2)"]

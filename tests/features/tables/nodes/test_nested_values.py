@@ -245,9 +245,17 @@ def test_a_map_keeps_a_repeated_key(is_streamed):
     assert outcome(source(m=maps, k=[1]).filter_rows("k = 1"))[0]["m"].chunk(0) == maps
 
 
-def test_searching_lists_as_text_warns(is_streamed):
-    _, log = outcome(source(a=[["coconuts"]]).filter_rows("contains(a, 'nuts')"))
-    assert 'The lists in column "a" are searched as text' in log
+@pytest.mark.parametrize(
+    ("condition", "warning"),
+    [
+        ("contains(a, 'nuts')", "are searched as text"),
+        ("is_empty(a)", "count as filled even without items"),
+        ("a = 'coconuts'", "compared with text as JSON"),
+        ("a in ('coconuts', 'figs')", "compared with text as JSON"),
+    ],
+)
+def test_conditions_that_ignore_the_items_of_lists_warn(condition, warning, is_streamed):
+    assert warning in outcome(source(a=[["coconuts"], []]).filter_rows(condition))[1]
 
 
 MAPS = pa.array([[("a", 1), ("b", None)], [], None], pa.map_(pa.string(), pa.int16()))
@@ -278,3 +286,12 @@ def test_a_plain_zero_among_decimals_keeps_them_exact(zero):
     node = edited(prices, f"d.assign(t=[sum(x) or {zero} for x in d.a])")
     table, _ = outcome(node.add_column("t", "t * 1.19").group_rows(t=col("t").sum()))
     assert table["t"].to_pylist() == [Decimal("3.927")]
+
+
+def test_a_map_that_a_database_returns_is_split_into_columns():
+    node = source(m=MAPS).sql("SELECT m FROM payload", output="dataframe")
+    assert outcome(node.dates_and_text("m", action="columns"))[0]["m.a"].to_pylist() == [
+        1,
+        None,
+        None,
+    ]

@@ -281,3 +281,18 @@ def test_decimal_keeps_all_digits_of_text():
 def test_calculated_floats_and_decimals_warn_like_columns(is_streamed, formula, warning):
     table = source(at=[pd.Timestamp("2024-01-31")], net=[Decimal("1.50")], x=[0.125])
     assert warning in outcome(table.add_column("y", formula))[1]
+
+
+@pytest.mark.parametrize("price", [Decimal("9.50"), 9.5])
+def test_a_zero_divisor_does_not_change_a_declared_decimal_type(price, is_streamed):
+    table, log = outcome(source(p=[price] * 2, n=[2, 0]).add_column("x", "decimal(p / n, 2)"))
+    assert table["x"].type == pa.decimal128(38, 2)
+    assert table["x"].to_pylist() == [Decimal("4.75"), None]
+    assert '"x" has empty cells, because a decimal cannot be infinite' in log
+
+
+def test_an_overflow_in_duckdb_advises_rounding():
+    node = source(x=[Decimal("9." + "1" * 37)] * 3)
+    with node.sql("SELECT sum(x) FROM payload", engine="duckdb").flow.run() as run:
+        assert run.wait(60)
+    assert "Round long decimals" in run.logs()[-1].text

@@ -184,7 +184,7 @@ def test_its_code_writes_the_same_table(name: str) -> None:
     [
         ("in.csv", "Łódź", {"encoding": "cp1252"}, 'cp1252 cannot encode "Ł"'),
         ("in.csv", "x" * 40_000, {"format": "excel"}, "row 2, column .a. has 40,000 characters"),
-        ("in.csv", "x", {"format": "excel", "sheet": "a/b"}, "Invalid character"),
+        ("in.csv", "x", {"format": "excel", "sheet": "a"}, "not an xlsx workbook"),
         ("in.csv/t.csv", "x", {}, "Could not write"),
         ("t.docx", "x", {}, "unsupported file extension"),
     ],

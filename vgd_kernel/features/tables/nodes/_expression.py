@@ -682,6 +682,11 @@ def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:
     if len(present - {"text"}) > 1 or (is_nested and sign not in ("==", "!=")):
         problem = f"Cannot use {sign} with these types: {', '.join(sorted(present))}"
         raise scope.wrong(problem, "Convert both sides with text(…).", values[0].span)
+    if is_nested and "text" in present and not any(str(x.constant)[:1] in "[{" for x in values):
+        scope.table.warn(
+            'Lists and objects are compared with text as JSON, so ["a"] differs from "a". To '
+            "compare their items, split them into rows or columns first."
+        )
     texts = [scope.to("text", value) for value in values]
     return [_as_uuid(scope, text) for text in texts] if "UUID" in unusual else texts
 

@@ -55,6 +55,12 @@ _UNCHECKED = {"sum": "{0}.sum()", "running_sum": "{0}.cumsum()"}
 _OF_DURATIONS = ("abs", "mean", "median", "running_sum", "std", "sum")
 """Functions that return a duration for a duration."""
 
+_OF_LISTS = {
+    "contains": "are searched as text, so parts of items match too. Split them into rows first.",
+    "is_empty": 'count as filled even without items. Use length(…) = 0, or "is null".',
+}
+"""Warnings for functions that do not look at the items of a list."""
+
 _ALIASES = {
     "avg": "mean", "average": "mean", "len": "length", "strip": "trim", "isnull": "is_empty",
     "isna": "is_empty", "isblank": "is_empty", "ifnull": "coalesce", "fillna": "coalesce",
@@ -119,6 +125,8 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         return Value(code, "text", order=order)
     if name == "rank" and arguments[0].order:
         arguments = [Value(scope.ranks(arguments[0], arguments[0].order), "number")]
+    if name in _OF_LISTS and (column := arguments[0].column) and has_lists(scope.table, column):
+        scope.table.warn(f'The lists in column "{column}" {_OF_LISTS[name]}')
     if not isinstance(function.code, str):
         write, value = function.code, function.code(scope, arguments)
         choices = {"if": arguments[1:], "coalesce": arguments, "previous": arguments[:1]}
@@ -127,11 +135,6 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         if name in ("if", "coalesce", "min", "max") and value.kind == "number":
             scope.note_decimal_form(value, arguments, lambda exact: write(scope, exact))
         return value
-    if name == "contains" and arguments[0].column and has_lists(scope.table, arguments[0].column):
-        scope.table.warn(
-            f'The lists in column "{arguments[0].column}" are searched as text, so a part of an '
-            "item matches too. To compare whole items, split them into rows."
-        )
     if name in _BY_ROW and any(each.constant is UNDEFINED for each in arguments[1:]):
         return _by_row(scope, name, arguments)
     return _from_template(scope, name, function.code, arguments)

@@ -120,7 +120,15 @@ class AddColumn(TableStep):
         yield table.assign({name: code})
         if value.is_decimal and table.frame is not None and table.frame[name].dtype == object:
             is_infinite = table.frame[name].isin([math.inf, -math.inf]).to_numpy()
-            if is_infinite.any():
+            if is_infinite.any() and (scale := self._declared_scale(table)) is not None:
+                places, column = cells(table.frame[name], is_infinite), table.column(name)
+                finite = f"{column}.mask(decimal_floats({column}).abs() > 1e308)"
+                yield table.assign({name: f"as_decimals({finite}, (38, {scale}))"})
+                table.warn(
+                    f'Column "{name}" has empty cells, because a decimal cannot be infinite: '
+                    f"{places}. Use if(…) there."
+                )
+            elif is_infinite.any():
                 yield table.assign({name: f"decimal_floats({table.column(name)})"})
                 table.warn(
                     f'Column "{name}" has floats of about 15 digits, because a decimal cannot be '
@@ -142,6 +150,13 @@ class AddColumn(TableStep):
             if (is_infinite := np.isinf(table.frame[name].to_numpy(float, na_value=np.nan))).any():
                 places = cells(table.frame[name], is_infinite)
                 table.warn(f'Division by zero in column "{name}": {places}.')
+
+    def _declared_scale(self, table: Table) -> int | None:
+        """Return the number of places if the formula is a call of ``decimal``."""
+        syntax = None if self.mode == "calculate" else parse(self.expression)
+        if syntax is None or (syntax.form, syntax.value) != ("call", "decimal"):
+            return None
+        return max(0, int(value_of(Scope(table, "expression"), syntax.parts[1]).constant))
 
     def _calculated(self, table: Table) -> Value | None:
         if not self.left or not (self.right or self.number.strip()):

@@ -210,7 +210,7 @@ class DatesAndTexts(TableStep):
         default=[],
         alias="fieldNames",
         title="Fields",
-        description="Leave empty for all that occur in the rows.",
+        description='For example, ["kind"]. An empty list means all that occur in the rows.',
     )
 
     def write(self, table: Table) -> Iterator[str]:

@@ -119,7 +119,8 @@ def title_for(name: str, titles: dict[str, str]) -> str:
     """Return a valid sheet title that differs from those used for other names, ignoring case."""
     taken = {title.casefold() for title in titles.values()}
     endings = itertools.chain([""], (f" ({number})" for number in itertools.count(2)))
-    candidates = (name[: 31 - len(ending)] + ending for ending in endings)
+    valid = re.sub(r"[\\/*?:\[\]]", "_", name)
+    candidates = (valid[: 31 - len(ending)] + ending for ending in endings)
     return titles.get(name) or next(each for each in candidates if each.casefold() not in taken)
 
 

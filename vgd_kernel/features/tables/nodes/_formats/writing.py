@@ -487,7 +487,8 @@ def _store(
         if title != configured.sheet:
             warnings.append(
                 f'The sheet is named "{title}"{" (with the final space)" * title.endswith(" ")}, '
-                "because Excel allows 31 characters and ignores their case. Choose another name."
+                "because Excel allows 31 characters, ignores case and forbids \\ / * ? : [ ]. "
+                "Choose another name."
             )
         is_change = exists and zipfile.is_zipfile(old)
         if is_change:

@@ -282,7 +282,7 @@ def _type_with_maps(cells: list[Any]) -> Any:
     return pa.list_(_type_with_maps(items))
 
 
-def _with_pairs(cell: Any) -> Any:
+def with_pairs(cell: Any) -> Any:
     """Return a map as Arrow takes it, if JSON has made lists of its pairs."""
     if type(cell) is list and all(type(x) is list and len(x) == 2 for x in cell):
         keys = {key for key, _ in cell if isinstance(key, str | int)}
@@ -298,7 +298,7 @@ def as_maps(column: Any) -> Any:
     import pyarrow as pa
 
     try:
-        kind = _type_with_maps(cells := list(map(_with_pairs, column)))
+        kind = _type_with_maps(cells := list(map(with_pairs, column)))
         return pa.array(cells, kind, from_pandas=True) if "map<" in str(kind) else None
     except (pa.ArrowException, TypeError, OverflowError):
         return None

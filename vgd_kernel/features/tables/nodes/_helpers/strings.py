@@ -16,7 +16,11 @@ from typing import Any
 import numpy as np
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_objects,
+    from_arrow,
+    with_pairs,
+)
 from vgd_kernel.features.tables.nodes._helpers.gaps import make_table
 
 
@@ -189,6 +193,7 @@ def _fields_of(column: Any, keys: Any) -> Any:
     with suppress(ValueError):
         if is_strings(column):
             cells = [json.loads(cell or "null") for cell in cells]
+        cells = list(map(with_pairs, cells))
         cells = [dict(x) if type(x) is list and {*map(type, x)} <= {tuple} else x for x in cells]
     if not all(cell is None or isinstance(cell, dict) for cell in cells):
         raise ValueError(f'column "{column.name}" has other values than objects')
