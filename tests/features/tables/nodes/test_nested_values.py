@@ -295,3 +295,14 @@ def test_a_map_that_a_database_returns_is_split_into_columns():
         None,
         None,
     ]
+
+
+@pytest.mark.parametrize("dtype", [object, pd.ArrowDtype(MAPS.type)])
+def test_splitting_a_map_with_a_repeated_key_is_refused(dtype):
+    frame = pd.DataFrame(
+        {"m": pd.Series([[("a", 1), ("a", 2)], None, [("a", 3)], [("a", 4)]], dtype=dtype)}
+    )
+    step = DatesAndTexts(column="m", action="columns")
+    assert step.apply(frame[1:])[0]["m.a"].dropna().tolist() == [3, 4]
+    with pytest.raises(ExpressionError, match="repeats a key"):
+        step.apply(frame)

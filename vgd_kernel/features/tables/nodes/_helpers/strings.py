@@ -178,6 +178,7 @@ def _fields_of(column: Any, keys: Any) -> Any:
     import pyarrow as pa
     from pyarrow import compute
 
+    repeated = f'a cell of column "{column.name}" repeats a key, so split it into rows instead'
     if column.dtype.name.startswith("struct"):
         fields = from_arrow(pa.table({"": pa.array(column)}).flatten())
         fields = fields.rename(columns=lambda name: name[1:])
@@ -187,18 +188,27 @@ def _fields_of(column: Any, keys: Any) -> Any:
     if column.dtype.name.startswith("map"):
         maps = pa.chunked_array(pa.array(column)).combine_chunks()
         own = maps.cast(pa.list_(maps.type.field(0))).flatten().field(0)
+        rows = np.repeat(np.arange(len(maps)), np.diff(maps.offsets) * np.array(maps.is_valid()))
+        if pd.DataFrame({"row": rows, "key": own.to_pandas()}).duplicated().any():
+            raise ValueError(repeated)
         chosen = pa.array(keys).cast(own.type) if keys else own.unique()
         return from_arrow(pa.table({str(x): compute.map_lookup(maps, x, "last") for x in chosen}))
     cells = column.to_numpy(object, na_value=None)
-    with suppress(ValueError):
-        if is_strings(column):
+    if is_strings(column):
+        with suppress(ValueError):
             cells = [json.loads(cell or "null") for cell in cells]
-        cells = list(map(with_pairs, cells))
-        cells = [dict(x) if type(x) is list and {*map(type, x)} <= {tuple} else x for x in cells]
-    if not all(cell is None or isinstance(cell, dict) for cell in cells):
-        raise ValueError(f'column "{column.name}" has other values than objects')
-    found = {str(key): key for cell in cells for key in cell or ()}
-    return make_table({k: [(x or {}).get(found.get(k, k)) for x in cells] for k in keys or found})
+    objects = []
+    for cell in cells:
+        pairs = (
+            [] if cell is None else [*cell.items()] if isinstance(cell, dict) else with_pairs(cell)
+        )
+        if type(pairs) is not list or any(type(x) is not tuple or len(x) != 2 for x in pairs):
+            raise ValueError(f'column "{column.name}" has other values than objects')
+        objects.append({str(key): value for key, value in pairs})
+        if len(objects[-1]) < len(pairs):
+            raise ValueError(repeated)
+    names = keys or dict.fromkeys(key for each in objects for key in each)
+    return make_table({name: [each.get(name) for each in objects] for name in names})
 
 
 def split_fields(table: Any, name: str, prefix: str, keys: Any = ()) -> Any:
