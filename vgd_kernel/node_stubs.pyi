@@ -96,17 +96,20 @@ class _SharedMethods:
     def a2a_send(
         self, /, *, stream: bool = False, at_once: int = 8, keep: bool = True,
         agent: NodeRef | str | bool | Mapping[str, Any] = "", days: float = 30,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `payload` to an A2A agent and passes on its response, even if that takes days."""
     def add_column(
         self, /, column: str = "result", expression: Column | str = "", *,
         mode: Literal["calculate", "expression"] = "calculate", left: str = "",
         operator: Literal["+", "-", "*", "/"] = "*", right: str = "", number: str = "",
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        step_wait_for_inputs: bool | None = None, step_retries: int | None = None,
+        step_retry_delay_s: float | str | timedelta | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
         tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
         omit: Sequence[str] | None = None, **columns: Any,
     ) -> NodeRef:
@@ -120,10 +123,11 @@ class _SharedMethods:
         in_order: bool = False, url: str = "", pass_on: Sequence[str] | None = None,
         properties: str | Sequence[str | PropertyRow] | None = None,
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", token: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Lets a language model call *tool* nodes until it can answer."""
     def anomaly(
@@ -134,25 +138,30 @@ class _SharedMethods:
         threshold: float = 6, noise: float = 0, method: Literal["adaptive", "fixed"] = "adaptive",
         alarms: Literal["auto", "episode", "value"] = "auto",
         others: Literal["suppress", "pass"] = "suppress", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Detects anomalies in a stream of numbers, separately for each topic, or in a table."""
     def answer(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
         stream: bool = False, in_order: bool = False, memory: int = 20,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Answers a question from the passages that were retrieved for it, and cites them."""
     def append_tables(
         self, /, *, order: Nodes | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Appends any number of tables, matching their columns by name.
 
@@ -161,26 +170,30 @@ class _SharedMethods:
     def ask_a_person(
         self, /, question: str = "Go on?", *, options: Sequence[str] | None = None,
         show: str = "payload", output: str = "answer", url: str = "", token: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Holds each message until a person answers a question about it, however long that takes."""
     def ask_the_caller(
         self, /, *, needs: str | Sequence[str | NeedRow] | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Pauses a call to an *offer* until the caller provides the requested input."""
     def backup(
         self, /, to: str = "", *, keep: int = 7, passphrase_file: StrPath = "",
         exclude: str | Sequence[str] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Backs up the working folder while it runs: files, jobs, deployments, runs and secrets."""
     def batch(
@@ -188,42 +201,50 @@ class _SharedMethods:
         overlap: float | str = 0, interval: float | str | timedelta = 10,
         allow_empty_sequence: bool = False, honour_parts: bool = False,
         topics: str | Sequence[str | BatchTopicRow] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Groups messages into sequences, with new `parts`."""
     def cache(
         self, /, file: StrPath = "", *, key: str | Value = ...,
         ttl_s: float | str | timedelta = 3600, count: int = 10000, size_mib: float = 64,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Caches results on disk, so that a slow step runs only once per key."""
     def change(
-        self, /, *rules: Change, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None, **properties: Any,
+        self, /, *rules: Change, step_wait_for_inputs: bool | None = None,
+        step_retries: int | None = None, step_retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None, **properties: Any,
     ) -> NodeRef:
         """Sets, changes, deletes or moves properties of a message, flow context or global context.
 
         Example: ``node.change(topic="alarm", payload={"celsius": (msg.payload - 32) / 1.8})``
         """
     def chat_out(
-        self, /, *, description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, *, description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Shows `msg.payload` as the answer in the chat that the message came from; see *chat in*."""
     def check_table(
         self, /, rules: str | Sequence[str | CheckRow] | None = None, *,
         action: Literal["fail", "route"] = "fail", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Validates a table, and either fails or routes the bad rows to a second output.
 
@@ -231,26 +252,30 @@ class _SharedMethods:
         """
     def chunk(
         self, /, *, size: int = 800, overlap: int = 100, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Splits documents into chunks: at paragraphs where possible, otherwise at sentences or words."""
     def classify(
         self, /, categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None, *,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         in_order: bool = True, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Uses a language model to classify messages, with one output per category."""
     def clean_table(
         self, /, rules: str | Sequence[str | CleaningRow] | None = None, *,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Fills or drops missing values, trims and replaces values, and converts text to numbers.
 
@@ -263,18 +288,22 @@ class _SharedMethods:
         output: Literal["one", "mult"] = "one", line_ending: str = "\\r\\n", skip: float | str = 0,
         parse_numbers: bool = True, include_empty_strings: bool = False,
         include_null_values: bool = False, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between CSV text and objects or arrays."""
     def dataframe(
         self, /, *, mode: Literal["table", "collect", "rows"] = "table",
         property: str | Property = "payload", columns: str | Sequence[str] = "", types: str = "",
         index: str = "", count: float | str | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Builds a pandas DataFrame from one or more messages, or converts a DataFrame to rows."""
     def dates_and_text(
@@ -287,18 +316,21 @@ class _SharedMethods:
         zone: str = "UTC", from_zone: str = "", find: str = "", replacement: str = "",
         separator: str = "", piece: int = 1, pattern: str = "", width: int = 5, months: int = 1,
         to: str = "", field_names: Sequence[str] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Transforms a date or text column, in place or into a new column."""
     def debug(
         self, /, value: str | Value = ..., *, active: bool = True, to_sidebar: bool = True,
         console: bool = False, to_status: bool = False, status: str | Value | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Shows messages in the debug panel, in the log, or as the node's own status.
 
@@ -309,10 +341,11 @@ class _SharedMethods:
         per: float | timedelta = ..., between: tuple[float | timedelta, float | timedelta] = ...,
         mode: Literal["delay", "delayv", "random", "rate", "queue", "timed", "burst"] = "delay",
         drop: bool = False, allow_rate_override: bool = False, outputs: int = 1,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Delays messages, or limits the rate at which they are passed on.
 
@@ -320,28 +353,33 @@ class _SharedMethods:
         """
     def embed(
         self, /, *, embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Computes text embeddings: vectors that are close together for text with a similar meaning."""
     def evaluate(
         self, /, evaluation: str = "Questions", *, file: StrPath = "vectors.db", k: int = 5,
         model: NodeRef | str | bool | Mapping[str, Any] = "",
         judge: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs."""
     def exec(
         self, /, command: str = "", *, append_property: str | Property = "", append: str = "",
         use_spawn: bool = False, timeout: float | str | timedelta | None = None,
         win_hide: bool = False, numeric_return_code: bool = False, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a command and sends its output."""
     def filter(
@@ -350,10 +388,11 @@ class _SharedMethods:
         gap: float | str | None = None, start_value: float | str | None = None,
         compare_with: Literal["in", "out"] = "out", per_topic: bool = True,
         property: str | Property = "payload", topic: str | Property = "topic",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Passes on a message only if its value has changed (*report by exception*)."""
     def filter_rows(
@@ -361,9 +400,11 @@ class _SharedMethods:
         rules: str | Column | Sequence[str | Column | ConditionRow] | None = None,
         action: Literal["keep", "drop"] = "keep", mode: Literal["rules", "expression"] = "rules",
         match: Literal["all", "any"] = "all", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Keeps or removes the rows of a table that match conditions.
 
@@ -375,9 +416,10 @@ class _SharedMethods:
         language: Literal["python", "jsonata"] = "jsonata",
         better: Literal["higher", "lower"] = "higher", limit: float | str | None = None,
         tolerance: float = 25, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Defines the metrics that evaluate a deployed flow in rollouts, A/B tests and health checks."""
     def forecast(
@@ -387,9 +429,11 @@ class _SharedMethods:
         time: str | Property = "", column: str = "", time_column: str = "", key_column: str = "",
         ahead_s: float | str | timedelta = 60,
         method: Literal["auto", "trend", "last", "season"] = "auto", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Predicts a stream of numbers for each topic, or a table, and warns before it reaches a limit."""
     def function(
@@ -398,18 +442,21 @@ class _SharedMethods:
         timeout: float | str | timedelta = 0, initialize: str = "", finalize: str = "",
         modules: str | Sequence[str | LibraryRow] | Mapping[str, str] | None = None,
         sandbox: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs JavaScript (or TypeScript, or Python) on every message."""
     def group_rows(
         self, /, *by: str | Column | Sequence[str],
         summaries: str | Sequence[str | FigureRow] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
-        **aggregations: Column,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None, **aggregations: Column,
     ) -> NodeRef:
         """Groups rows and aggregates each group with sums, averages, counts and more.
 
@@ -420,10 +467,11 @@ class _SharedMethods:
         output_property: str | Property = "",
         returns: Literal["html", "text", "attr", "compl"] = "html",
         as_: Literal["single", "multi"] = "single", content_key: str = "_",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Extracts elements from an HTML document with a CSS selector."""
     def http_request(
@@ -435,45 +483,51 @@ class _SharedMethods:
         proxy: NodeRef | str | bool | Mapping[str, Any] = "", insecure_http_parser: bool = False,
         auth_type: Literal["", "basic", "digest", "bearer"] = "",
         errors_to_catch_only: bool = False, user: str | None = None, password: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends HTTP requests and passes on the response."""
     def http_response(
         self, /, status_code: float | str | None = None, *,
         headers: Mapping[str, Any] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Responds to a request from an **http in** node."""
     def influxdb_in(
         self, /, query: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         precision: str = "", policy: str = "", is_raw: bool = False, org: str = "organisation",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Queries InfluxDB or VictoriaMetrics for each incoming message."""
     def influxdb_out(
         self, /, measurement: str = "", *, influxdb: NodeRef | str | bool | Mapping[str, Any] = "",
         unit: str = "ms", precision: str = "", policy: str = "", database: str = "database",
         flux_policy: str = "", org: str = "organisation", bucket: str = "bucket",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes `payload` to InfluxDB or VictoriaMetrics."""
     def job(
         self, /, job: str = "", *, parameters: Mapping[str, Any] | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a job on the server and waits for it to finish. The run appears in the job's history."""
     def join(
@@ -484,9 +538,10 @@ class _SharedMethods:
         timeout: float | str | timedelta | None = None, count: float | str | None = None,
         reduce_right: bool = False, reduce: str = "", reduce_initial: Any = None,
         reduce_fixup: str = "", description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Joins a sequence of messages, or individual messages, into a single message.
 
@@ -499,10 +554,11 @@ class _SharedMethods:
         lookup: bool = False, ignore_case: bool = False, ignore_spaces: bool = False,
         ignore_type: bool = False,
         direction: Literal["backward", "forward", "nearest"] = "backward", tolerance: str = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Joins two tables on key columns, or appends one table to the other.
 
@@ -511,16 +567,18 @@ class _SharedMethods:
     def json(
         self, /, *, property: str | Property = "payload", action: Literal["", "str", "obj"] = "",
         pretty: bool = False, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between a JSON string and an object, in either direction."""
     def junction(
-        self, /, *, description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, *, description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Joins and splits wires, and passes every message on unchanged."""
     def langgraph(
@@ -529,9 +587,10 @@ class _SharedMethods:
         most_steps: int = 100, at_once: int = 16, most_threads: int = 1000, url: str = "",
         context: Mapping[str, Any] | None = None, configurable: Mapping[str, Any] | None = None,
         token: str | None = None, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs the group or subflow that contains it as a LangGraph, with checkpoints."""
     def libp2p_dht(
@@ -539,9 +598,11 @@ class _SharedMethods:
         action: Literal["peer", "providers", "provide", "get", "put", "self"] = "peer",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
         timeout: float | str | timedelta = 30, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Looks up peers, providers and values in the distributed hash table of a libp2p network."""
     def libp2p_out(
@@ -550,59 +611,71 @@ class _SharedMethods:
         framing: Literal["whole", "length", "lines", "none"] = "whole",
         datatype: Literal["auto-detect", "utf8", "json", "buffer", "base64"] = "auto-detect",
         timeout: float | str | timedelta = 30, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` to one libp2p peer over a direct stream, and passes on the response."""
     def libp2p_publish(
         self, /, topic: str = "", *, peer: NodeRef | str | bool | Mapping[str, Any] = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Publishes `msg.payload`, signed, to the libp2p peers that subscribe to a topic (gossipsub)."""
     def link_call(
         self, /, links: Nodes | None = None, *, link_type: Literal["static", "dynamic"] = "static",
         timeout: float | str | timedelta = 30, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Calls the flow that starts at a *link in* node, on any tab, and passes on the response."""
     def link_out(
         self, /, links: Nodes | None = None, *, mode: Literal["link", "return"] = "link",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends messages to the *link in* nodes that are linked to it, on any tab."""
     def mcp_prompt(
         self, /, prompt: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "",
         arguments: Mapping[str, Any] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Gets a prompt from an MCP server, filled in and ready for a *chat* or *agent* node."""
     def mcp_resource(
         self, /, uri: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a resource of an MCP server: a file, a record, a page."""
     def mcp_tool(
         self, /, tool: str = "", *, stream: bool = False, at_once: int = 8, keep: bool = True,
         server: NodeRef | str | bool | Mapping[str, Any] = "",
         arguments: Mapping[str, Any] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Calls a tool on an MCP server. Select the tool to see its arguments in the form."""
     def mqtt_in(
@@ -610,10 +683,11 @@ class _SharedMethods:
         datatype: Literal["auto-detect", "auto", "utf8", "buffer", "base64", "json", ""] = "auto-detect",
         broker: NodeRef | str | bool | Mapping[str, Any] = "", no_local: bool = False,
         retain_as_published: bool = True, retain_handling: Any = 0, inputs: Literal[0, 1] = 0,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Subscribes to a topic on an MQTT broker and sends the messages it receives.
 
@@ -624,44 +698,52 @@ class _SharedMethods:
         response_topic: str = "", content_type: str = "", user_properties: str = "",
         correlation_data: str = "", expiry: float | str | timedelta | None = None,
         broker: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Publishes messages to an MQTT broker."""
     def notebook(
         self, /, notebook: StrPath = "", *, parameters: Mapping[str, Any] | None = None,
         inputs: Sequence[str] | None = None,
         reuse: Literal["resumed", "always", "never"] = "resumed", output: str = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs a Jupyter notebook with papermill, in its own process."""
     def notebook_variable(
         self, /, variable: object = "", *, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends the value of a notebook variable, such as a DataFrame."""
     def notify(
         self, /, title: str = "", *, message: str = "",
         level: Literal["info", "success", "warning", "failure"] = "info", url: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends a notification to Slack, Microsoft Teams, Discord, ntfy, Telegram or another service."""
     def outbox(
         self, /, file: StrPath = "", *, size_mib: float = 256,
         when_full: Literal["drop", "refuse"] = "drop", at_once: int = 1, attempts: int = 0,
         timeout_s: float | str | timedelta = 300, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Stores messages on disk until the downstream nodes have delivered them."""
     def pivot_table(
@@ -669,10 +751,11 @@ class _SharedMethods:
         rows: Sequence[str] | None = None, column: str = "", values: str = "",
         function: Literal["sum", "mean", "median", "min", "max", "count", "filled", "distinct", "std", "first", "last"] = "sum",
         columns: Sequence[str] | None = None, names_to: str = "name", values_to: str = "value",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reshapes a table from long to wide (pivot) or from wide to long (unpivot)."""
     def plot(
@@ -684,9 +767,11 @@ class _SharedMethods:
         summary: Literal["", "sum", "mean", "median", "min", "max", "count"] = "",
         stacked: bool = False, value: str = "", latitude: str | Column = "",
         longitude: str | Column = "", region: str | Column = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Draws a chart with Plotly, next to the node, in the notebook and in a report.
 
@@ -696,25 +781,30 @@ class _SharedMethods:
         self, /, model: str = "", *, version: int = 0,
         run_in: Literal["auto", "sandbox", "service"] = "auto", url: str = "", column: str = "",
         token: str | None = None, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Predicts with a trained model: ONNX, scikit-learn, Hugging Face or a Python function."""
     def prompt(
         self, /, template: str = "{{payload}}", *, system: str = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Builds the prompt for a *chat*, *agent* or *structured output* node from a template."""
     def python(
         self, /, code: str | Callable[..., Any] = "return msg", *, outputs: int = 1,
         run_in: Literal["loop", "thread", "process", "dask"] = "loop",
         sandbox: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs Python code on every message."""
     def range(
@@ -722,18 +812,22 @@ class _SharedMethods:
         output_min: float | str | None = None, output_max: float | str | None = None, *,
         action: Literal["scale", "clamp", "roll", "drop"] = "scale", round: bool = False,
         property: str | Property = "payload", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Maps a number from one range to another, linearly."""
     def read_file(
         self, /, filename: StrPath | Value = "", *,
         format: Literal["utf8", "lines", "", "stream"] = "utf8", encoding: str = "none",
         send_error: bool = False, keep_properties: bool = False, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a file."""
     def read_table(
@@ -748,9 +842,10 @@ class _SharedMethods:
         quoted: bool = True, on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True,
         file_column: str = "", join_columns: bool = False, s3_key_id: str | None = None,
         s3_secret: str | None = None, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a table from CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
@@ -760,9 +855,11 @@ class _SharedMethods:
         self, /, title: str = "", *, order: Nodes | None = None, text: str = "", columns: int = 2,
         rows: int = 50, decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
         wait: float | str | timedelta = 30, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Creates a report from the charts, tables, text and numbers that are wired into it.
 
@@ -770,10 +867,11 @@ class _SharedMethods:
         """
     def rerank(
         self, /, model: str = ..., *, count: int = 4, min_score: float = 0,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reranks passages by their relevance to the question, and keeps the best ones."""
     def resample(
@@ -783,10 +881,11 @@ class _SharedMethods:
         summaries: str | Sequence[str | FigureRow] | None = None,
         fill: Literal["empty", "zero", "previous", "skip"] = "empty",
         period_zone: Literal["warn", "keep", "drop"] = "warn", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
-        **aggregations: Column,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None, **aggregations: Column,
     ) -> NodeRef:
         """Aggregates a time series by minute, hour, day, week or month, including empty periods.
 
@@ -798,20 +897,22 @@ class _SharedMethods:
         mode: Literal["hybrid", "vectors", "words"] = "hybrid", count: int = 5,
         max_distance: float | None = None, filter: str | Mapping[str, Any] | Sequence[Any] = "",
         model: NodeRef | str | bool | Mapping[str, Any] = "", memory: int = 20,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Finds the passages that best match a question, using vector and keyword search."""
     def select_columns(
         self, /, *columns: str | Column | Sequence[str],
         action: Literal["keep", "drop", "front"] = "keep",
         renames: str | Sequence[str | RenameRow] | Mapping[str, str] | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Selects, drops, reorders and renames the columns of a table.
 
@@ -823,28 +924,31 @@ class _SharedMethods:
         cc: str = "", bcc: str = "", file: StrPath = "", host: str = "",
         security: Literal["starttls", "tls", "auto", "none"] = "starttls", port: str = "",
         sender: str = "", user: str | None = None, password: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends an email for each message, with its table, chart or report attached."""
     def sort(
         self, /, *, target: str = "payload", target_type: Literal["msg", "seq"] = "msg",
         msg_key: str | Value | None = None, seq_key: str | Value = ...,
         order: Literal["ascending", "descending"] = "ascending", as_numbers: bool = False,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sorts an array property or a sequence of messages."""
     def sort_rows(
         self, /, *by: str | Column | SortKey | Sequence[str | SortKey], limit: int = 0,
         ignore_case: bool = False, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sorts the rows of a table, and optionally keeps only the top rows.
 
@@ -854,9 +958,11 @@ class _SharedMethods:
         self, /, separator: StrPath | bytes | int | Value = "\\n", *,
         property: str | Property = "payload", items_per_message: float | str = 1,
         stream: bool = False, key_property: str | Property = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Splits a message into a sequence of messages."""
     def sql(
@@ -872,27 +978,31 @@ class _SharedMethods:
         model: NodeRef | str | bool | Mapping[str, Any] = "", tables: str = "", table: str = "",
         if_exists: Literal["append", "replace", "fail"] = "append", exact_decimals: bool = False,
         url: str | None = None, description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Runs SQL in SQLite, in DuckDB or on a database server, for each message."""
     def structured_output(
         self, /, properties: str | Sequence[str | PropertyRow] | None = None, *,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", in_order: bool = True,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Uses a language model to extract the properties of an object, for example from an email."""
     def switch(
         self, /, *conditions: Value, otherwise: bool = False, property: str | Value = ...,
         check_all: bool = True, recreate_sequences: bool = False, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Routes a message to the outputs whose rules match. Each rule has its own output.
 
@@ -901,20 +1011,22 @@ class _SharedMethods:
     def table(
         self, /, table: str = "readings", *, columns: str = "value: number", key: str = "id",
         action: Literal["write", "read", "delete", "sql", "conflicts"] = "write", sql: str = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads and writes an SQLite table that all flows of this machine share, also offline."""
     def tcp_out(
         self, /, host: str = "", port: float | str | None = None, *,
         mode: Literal["client", "server", "reply"] = "client", base64: bool = False,
         end: bool = False, tls: NodeRef | str | bool | Mapping[str, Any] = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` over TCP."""
     def tcp_request(
@@ -923,44 +1035,52 @@ class _SharedMethods:
         returns: Literal["buffer", "string"] = "buffer", after: float | str = 0,
         delimiter: str = "", keep_delimiter: bool = False,
         tls: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` to a TCP server and passes on the response."""
     def tell_the_caller(
         self, /, text: str = "", *,
         kind: Literal["progress", "log", "text", "changed"] = "progress", percent: float = 50,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reports progress to the caller of an *offer*, and passes the message on."""
     def template(
         self, /, template: str = ..., *, field: str | Value = ...,
         syntax: Literal["mustache", "plain"] = "mustache",
         output: Literal["str", "json", "yaml"] = "str", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Renders a Mustache template and stores the result in a property."""
     def trace(
         self, /, condition: str = "", *, percent: float = 100, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Traces a sample of the messages from this point on, with the time spent in each node."""
     def trigger(
         self, /, *, send: Any = "1", duration: float | timedelta = ..., then: Any = "0",
         extend: bool = False, override_delay: bool = False, reset: str = "",
         by: Literal["all", "topic"] = "all", topic: str | Property = "topic", outputs: int = 1,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends one message when triggered, and a second one later.
 
@@ -970,37 +1090,42 @@ class _SharedMethods:
         self, /, host: str = "", port: float | str | None = None, *, interface: str = "",
         ip_version: Literal["udp4", "udp6"] = "udp4", local_port: float | str | None = None,
         base64: bool = False, multicast: Literal["false", "broad", "multi"] = "false",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` as a UDP datagram."""
     def unique_rows(
         self, /, *columns: str | Column | Sequence[str],
         action: Literal["unique", "duplicates", "first", "last", "sample", "share"] = "unique",
         keep: Literal["first", "last", "none"] = "first", count: int = 100, percent: float = 10,
-        seed: int = 0, description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        seed: int = 0, description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Removes or finds duplicate rows, or keeps the first rows, last rows or a random sample."""
     def vector_store(
         self, /, file: StrPath = "vectors.db", *, collection: str = "documents",
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "", prune: bool = True,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Stores documents in an SQLite file, where *retrieve* finds them."""
     def websocket_out(
         self, /, server: NodeRef | str | bool | Mapping[str, Any] = "", *,
         client: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `msg.payload` through a WebSocket listener or client."""
     def window(
@@ -1008,10 +1133,11 @@ class _SharedMethods:
         function: Literal["rank", "dense rank", "row number", "running sum", "previous", "next", "moving average", "share", "top"] = "rank",
         column: str = "", *, order: str | Column | SortKey | Sequence[str | SortKey] | None = None,
         size: int = 3, offset: int = 1, by: Sequence[str] | None = None, to: str = "",
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Adds a rank, running sum, moving average or share by group, or keeps each group's top rows.
 
@@ -1021,9 +1147,11 @@ class _SharedMethods:
         self, /, filename: StrPath | Value = "", *,
         mode: Literal["append", "overwrite", "delete"] = "append", append_newline: bool = True,
         create_dir: bool = False, encoding: str = "none", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes `payload` to a file, or deletes the file."""
     def write_table(
@@ -1033,25 +1161,29 @@ class _SharedMethods:
         sheet: str = "", separator: str = "", decimal: Literal[".", ","] = ".", encoding: str = "",
         append: bool = False, partition_by: Sequence[str] | None = None,
         keep_partitions: bool = False, s3_key_id: str | None = None, s3_secret: str | None = None,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite."""
     def xml(
         self, /, attribute_key: str = "", *, property: str | Property = "payload",
         text_key: str = "", description: str | None = None, disabled: bool | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between an XML string and an object, in either direction."""
     def yaml(
         self, /, *, property: str | Property = "payload", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Converts between a YAML string and an object, in either direction."""
 
@@ -1075,9 +1207,11 @@ class FlowMethods(_SharedMethods):
         endpoint: NodeRef | str | bool | Mapping[str, Any] = "",
         method: Literal["POST", "GET", "PUT", "PATCH", "DELETE"] = "POST",
         headers: Mapping[str, str] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `payload` to an HTTP, MQTT, MCP or A2A address, and passes on the response."""
     def catch(
@@ -1091,10 +1225,11 @@ class FlowMethods(_SharedMethods):
     def chat_node(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
         stream: bool = False, memory: int = 20, in_order: bool = False,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Asks a language model and sends its answer."""
     def chat_in(
@@ -1258,9 +1393,11 @@ class FlowMethods(_SharedMethods):
         columns: str | Sequence[str] = "",
         metadata: Mapping[str, str | int | float | bool] | None = None,
         ocr: Literal["auto", "all", "off"] = "auto", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a file, a folder or a URL into documents with their source locations."""
     def mcp_server(
@@ -1430,18 +1567,21 @@ class OutputMethods(_SharedMethods):
         endpoint: NodeRef | str | bool | Mapping[str, Any] = "",
         method: Literal["POST", "GET", "PUT", "PATCH", "DELETE"] = "POST",
         headers: Mapping[str, str] | None = None, description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Sends `payload` to an HTTP, MQTT, MCP or A2A address, and passes on the response."""
     def chat(
         self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
         stream: bool = False, memory: int = 20, in_order: bool = False,
-        description: str | None = None, disabled: bool | None = None, name: str = "",
-        id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Asks a language model and sends its answer."""
     def load(
@@ -1449,8 +1589,10 @@ class OutputMethods(_SharedMethods):
         columns: str | Sequence[str] = "",
         metadata: Mapping[str, str | int | float | bool] | None = None,
         ocr: Literal["auto", "all", "off"] = "auto", description: str | None = None,
-        disabled: bool | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a file, a folder or a URL into documents with their source locations."""

@@ -20,6 +20,7 @@ from vgd_server.routes import templates
 from vgd_kernel import Flow
 from vgd_kernel.model import errors, installed
 from vgd_kernel.model.builder.parameters import ANNOTATIONS
+from vgd_kernel.model.builder.step_parameters import STEP_PARAMETERS
 from vgd_kernel.notebook.node_methods import method_names, signature_in
 
 ROOT = Path(__file__).parents[2]
@@ -83,16 +84,17 @@ def test_what_is_written_by_hand_names_only_what_there_is(pages: Path) -> None:
 def test_every_node_entry_has_its_method_and_parameters(pages: Path) -> None:
     text = "\n".join(file.read_text("utf-8") for file in (pages / "reference/nodes").glob("*.md"))
     sections = dict(re.findall(r"^\((node-[^)]+)\)=$(.*?)^</details>", text, re.M | re.S))
+    shared = (*ANNOTATIONS, *STEP_PARAMETERS.values())
     for method, type in method_names(installed(), Flow, chained=False).items():
         section = sections[anchor("node", type)]
         assert f"flow.{method}(" in section
         below_help = section.partition("<details>")[0].rpartition("```")[2]
         listed = re.findall(r"^\| `\**(\w+)` \|", below_help, re.M)
         parameters = signature_in(installed(), type).parameters
-        assert listed == [name for name, each in parameters.items() if each not in ANNOTATIONS]
+        assert listed == [name for name, each in parameters.items() if each not in shared]
     everything = "\n".join(file.read_text("utf-8") for file in (pages / "reference").rglob("*.md"))
     common = everything.partition("## Common parameters")[2].partition("\n#")[0]
-    assert all(f"| `{each.name}` |" in common for each in ANNOTATIONS)
+    assert all(f"| `{each.name}` |" in common for each in shared)
 
 
 def test_the_sidebar_starts_with_installation_and_has_each_page_once() -> None:

@@ -67,6 +67,18 @@ def test_rows_of_settings_read_as_python(kernel):
     assert repr(flow).endswith('summaries = n=col("units").mean() (code: n=col("units").sum())')
 
 
+def test_step_settings_from_the_canvas_are_named_and_outlast_a_rerun(kernel):
+    def cell():
+        flow = Flow("x")
+        flow.inject().debug(retries=2, name="end")
+        return flow
+
+    Hand(kernel.cell(cell, "a")).set("end", vgd={"wait": True, "retries": 3})
+    flow = kernel.cell(cell, "a")
+    assert flow.to_python().count('flow.after(inject).debug(retries=3, name="end")') == 1
+    assert repr(flow).endswith("end: wait = True (code: not set)\n  end: retries = 3 (code: 2)")
+
+
 def test_a_move_is_an_override_only_if_it_reorders_inputs(kernel):
     def cell():
         flow = Flow("two")

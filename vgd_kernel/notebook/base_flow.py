@@ -48,6 +48,7 @@ from vgd_kernel.notebook.drawn.notebook import (
 )
 from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
+from vgd_kernel.notebook.node_methods import unless_node_type
 from vgd_kernel.notebook.node_ref import (
     Gathered,
     NodeLike,
@@ -394,9 +395,24 @@ class BaseFlow(FlowDocument):
         Raises:
             FlowError: No nodes were given, or one of them belongs to another flow.
         """
+        return self._gathered("gather", nodes, waits=False)
+
+    @unless_node_type
+    def after(self, *nodes: NodeRef) -> Gathered:
+        """Add a step that runs once, after all of these nodes: ``flow.after(a, b).sql(…)``.
+
+        The step does not run if one of them fails. With `gather`, a step can run once for each
+        wire. To change an existing node, use ``node.configure(wait_for_inputs=True)``.
+
+        Raises:
+            FlowError: No nodes were given, or one of them belongs to another flow.
+        """
+        return self._gathered("after", nodes, waits=True)
+
+    def _gathered(self, method: str, nodes: Sequence[NodeRef], *, waits: bool) -> Gathered:
         if not nodes or not all(isinstance(n, NodeRef) and n.flow is self for n in nodes):
-            raise FlowError("gather() takes one or more nodes of this flow.")
-        return Gathered(cast("Flow", self), nodes)
+            raise FlowError(f"{method}() takes one or more nodes of this flow.")
+        return Gathered(cast("Flow", self), nodes, waits)
 
     @recorded
     def place(self, type: str, /, *, id: str, **fields: Any) -> NodeRef:

@@ -326,7 +326,7 @@ def _help_reply(text: str) -> dict[str, Any]:
 _TOKEN = re.compile(
     r"""#[^\n]*|\"\"\".*?\"\"\"|'''.*?'''|"(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'|\w+|\S""", re.S
 )
-_GIVE_NODES = ("add", "configure", "gather", "move", "place", "set")
+_GIVE_NODES = ("add", "after", "configure", "gather", "move", "place", "set")
 
 
 @dataclass(frozen=True, slots=True)

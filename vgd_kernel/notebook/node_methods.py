@@ -13,18 +13,20 @@ import os
 import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import free_position, start_behind
 from vgd_kernel.model.builder.messages import exact_parameter, typed_input
 from vgd_kernel.model.builder.names import (
+    AFTER,
     FLOW_ATTRIBUTES,
     NODE_ATTRIBUTES,
     SUFFIX,
     attribute_name,
     by_keyword,
     did_you_mean,
+    foreign_type_of_method,
     methods,
     nearest,
     type_of_method,
@@ -40,10 +42,11 @@ from vgd_kernel.model.builder.symbols import (
     call_code,
     literal,
 )
+from vgd_kernel.model.catalog.type_names import PYTHON_TYPES, builtin_type
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
-from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.cells.recorder import Call, MethodT
 from vgd_kernel.notebook.dependencies import is_langchain_tool
 
 if TYPE_CHECKING:
@@ -71,6 +74,8 @@ def method_names(registry: Registry, owner: type, *, chained: bool) -> dict[str,
 
 def type_of(registry: Registry, name: str, *, chained: bool) -> str | None:
     """Return the type that a method of a flow, or (``chained``) of a node, adds; else None."""
+    if name == AFTER and not chained:
+        return foreign_type_of_method(registry, name)
     if name.startswith("_") or name in (NODE_ATTRIBUTES if chained else FLOW_ATTRIBUTES):
         return None
     type = type_of_method(registry, name)
@@ -192,7 +197,10 @@ def node_method(receiver: Any, name: str, type: str, returns: Any) -> Any:
 
     def method(*args: Any, **kwargs: Any) -> Any:
         def add() -> NodeRef:
-            arguments = signature_in(flow.registry, type).bind(args, kwargs)
+            signature = signature_in(flow.registry, type)
+            arguments = signature.bind(args, kwargs)
+            if not is_flow and receiver._waits:
+                arguments = with_waiting(signature, arguments)
             return add_node(flow, type, arguments, sources)
 
         if flow._program is None:
@@ -201,6 +209,38 @@ def node_method(receiver: Any, name: str, type: str, returns: Any) -> Any:
         return flow._program.record(call, add)
 
     return described(_routine(name, method), name, type, flow.registry, returns)
+
+
+def with_waiting(signature: Signature, arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the bound arguments of a node method that is called on ``flow.after(…)``."""
+    name = signature.step_names["wait"]
+    if arguments.get(name) is False:
+        raise NodeArgumentError(
+            f"flow.after() makes the node wait, which contradicts {name}=False. Remove that "
+            "argument, or use flow.gather()."
+        )
+    return {name: True, **arguments}
+
+
+class _UnlessNodeType:
+    """The descriptor of `unless_node_type`."""
+
+    def __init__(self, method: Callable[..., Any]) -> None:
+        self.__func__ = method
+
+    def __get__(self, flow: Flow | None, owner: type | None = None) -> Any:
+        from vgd_kernel.notebook.node_ref import NodeRef
+
+        name = self.__func__.__name__
+        node_type = None if flow is None else foreign_type_of_method(flow.registry, name)
+        if node_type is None:
+            return self.__func__.__get__(flow, owner)
+        return node_method(flow, name, node_type, NodeRef)
+
+
+def unless_node_type(method: MethodT) -> MethodT:
+    """Let a user's node type keep its method name, which a later release gave to a flow method."""
+    return cast("MethodT", _UnlessNodeType(method))
 
 
 def _routine(name: str, function: Callable[..., Any]) -> Any:
@@ -242,6 +282,8 @@ def configure_node(node: NodeRef, args: Sequence[Any], kwargs: Mapping[str, Any]
         _resolve(flow, signature, arguments, senders)
         fields = signature.changed(entry, arguments, reset=kwargs)
         node.set(**fields)
+        if fields.get("vgd") == {}:
+            flow.update(node.id, {}, remove=["vgd"])
         outputs = signature.cls.spec.count_outputs(node.entry)
         if "wires" in entry and "rules" in fields and has_type(entry, "switch"):
             flow.update(node.id, {"wires": switch_wires(entry, fields["rules"])})
@@ -337,7 +379,9 @@ def _resolve(
         elif refers_to == "function" and not isinstance(value, str):
             is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
             raw = flow._raw(value, {}) if is_code else {}
-            if raw.get("type") != flow._type_name(signature.cls):
+            if raw.get("type") == "python" and builtin_type(signature.cls) in PYTHON_TYPES:
+                raw = signature.defaults | {k: v for k, v in raw.items() if k in signature.defaults}
+            elif raw.get("type") != flow._type_name(signature.cls):
                 raise NodeArgumentError(
                     f"The {name} of {signature.method}() cannot be {literal(value):.60}. Pass "
                     "source code, or pass a function to python()."

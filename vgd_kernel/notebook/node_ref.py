@@ -38,6 +38,7 @@ class _Chain(OutputMethods):
 
     __slots__ = ()
     flow: Flow
+    _waits: bool = False  # whether the new node waits for all of its inputs
 
     def _outputs(self) -> Sequence[NodeRef]:
         raise NotImplementedError
@@ -60,10 +61,14 @@ class _Chain(OutputMethods):
 
 @dataclass(frozen=True, slots=True)
 class Gathered(_Chain):
-    """Several outputs; a node method wires all of them to its new node. See `Flow.gather`."""
+    """Several outputs; a node method wires all of them to its new node.
+
+    See `Flow.gather` and `Flow.after`.
+    """
 
     flow: Flow
     _nodes: Sequence[NodeRef]
+    _waits: bool = False
 
     def _outputs(self) -> Sequence[NodeRef]:
         return self._nodes
@@ -224,6 +229,14 @@ def check_names(cls: type[Node], fields: Collection[str]) -> None:
     if wrong := tuple(misspelled_fields(cls, fields, cls.spec.type)):
         raise NodeConfigError(wrong)
     known = {*cls.model_fields, *(info.alias for info in cls.model_fields.values())}
+    step_names = signature_of(cls).step_names.values() if builtin_type(cls) else ()
+    for name in fields:
+        if name in step_names:
+            warnings.warn(
+                f"{name} is ignored, because add() and set() take the field names of the flow "
+                f"file. Pass it to {signature_of(cls).method}() or configure().",
+                stacklevel=4,
+            )
     for name in fields if builtin_type(cls) in SUGAR else ():
         parameter = None if name in known else signature_of(cls).parameters.get(name)
         if parameter and parameter.keys and name not in parameter.keys:

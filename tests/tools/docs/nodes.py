@@ -13,6 +13,7 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, methods
 from vgd_kernel.model.builder.parameters import ANNOTATIONS
 from vgd_kernel.model.builder.signatures import OPTIONS
+from vgd_kernel.model.builder.step_parameters import STEP_PARAMETERS
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.notebook.node_methods import signature_in, signature_text
@@ -59,7 +60,8 @@ def index(kinds: Sequence[Mapping[str, Any]]) -> str:
         for kind in sorted(kinds, key=lambda kind: str(kind["label"]).lower())
     )
     shared = ((f"`{name}`", code(of), text) for name, (of, text) in OPTIONS.items())
-    notes = ((f"`{each.name}`", code(each.annotation), each.help) for each in ANNOTATIONS)
+    common = (*ANNOTATIONS, *STEP_PARAMETERS.values())
+    notes = ((f"`{each.name}`", code(each.annotation), each.help) for each in common)
     parts = [
         "# Nodes",
         "Every node type is a method of a flow, as in `flow.read_table(...)`. A type with an input "
@@ -86,7 +88,7 @@ def entry(kind: Mapping[str, Any]) -> str:
     parameters = (
         (f"`{each.kind}{each.name}`", each.help, ", ".join(f"`{key}`" for key in each.keys))
         for each in signature.parameters.values()
-        if each not in ANNOTATIONS
+        if each not in (*ANNOTATIONS, *STEP_PARAMETERS.values())
     )
     parts.append(table(("Parameter", "Description", "Flow file fields"), parameters))
     fields = (

@@ -7,7 +7,13 @@ from typing import Any
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.builder.defaults import first_tab, free_position, start_behind
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, attribute_name
+from vgd_kernel.model.builder.names import (
+    AFTER,
+    FLOW_ATTRIBUTES,
+    NODE_ATTRIBUTES,
+    attribute_name,
+    foreign_type_of_method,
+)
 from vgd_kernel.model.builder.signatures import Signature, signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.layout import is_placed
@@ -37,6 +43,7 @@ class Call:
         method: The method's name on a node.
         source: The output that it is called on, or None for the flow.
         wired: The outputs that it wires to the new node.
+        after: The outputs in ``flow.after(…)``, if it is called on that instead of a source.
     """
 
     signature: Signature
@@ -44,9 +51,12 @@ class Call:
     arguments: dict[str, Any]
     source: OutputRef | None = None
     wired: Sequence[OutputRef] = ()
+    after: Sequence[OutputRef] = ()
 
     def head(self, flow: str = "flow") -> str:
         """Return the code before the opening parenthesis."""
+        if self.after:
+            return f"{flow}.{AFTER}({', '.join(map(repr, self.after))}){self.link()}"
         if self.source is None:
             return f"{flow}.{attribute_name(self.method, FLOW_ATTRIBUTES)}"
         return f"{self.source!r}{self.link()}"
@@ -61,7 +71,7 @@ class Call:
 
     def references(self) -> Iterator[OutputRef]:
         """Yield the nodes that the code names."""
-        for value in (self.source, *self.arguments.values()):
+        for value in (self.source, *self.after, *self.arguments.values()):
             items = value if isinstance(value, list) else [value]
             yield from (item for item in items if isinstance(item, OutputRef))
 
@@ -141,8 +151,13 @@ def call_of(
             others.remove(sender)
             named.append(sender)
             arguments[name] = sender
-    call.source = others[-1] if others else None
-    call.wired = [*others[-1:], *named]
+    wait = signature.step_names.get("wait")
+    if others and wait in arguments and foreign_type_of_method(registry, AFTER) is None:
+        del arguments[wait]
+        call.after, call.wired = others, [*others, *named]
+    else:
+        call.source = others[-1] if others else None
+        call.wired = [*others[-1:], *named]
     _place(call, entry, built, registry)
     return call
 

@@ -15,6 +15,9 @@ from vgd_kernel.model.registry import Registry
 SUFFIX = "_node"
 """Ends the name of a node method if the object has another attribute of that name."""
 
+AFTER = "after"
+"""The method of a flow that makes a node wait. A node type of the same name takes precedence."""
+
 
 def attribute_name(method: str, taken: Container[str]) -> str:
     """Return the name of a node method on an object that has other attributes."""
@@ -71,6 +74,17 @@ def type_of_method(registry: Registry, name: str) -> str | None:
         if type not in foreign and name not in map(snake_case, foreign):
             return type
     return _spellings(registry).get(name)
+
+
+def foreign_type_of_method(registry: Registry, name: str) -> str | None:
+    """Return the type of a user or package that has a method name. No built-in type is imported."""
+    for type in registry.foreign_types:
+        cls = registry.get(type)
+        if cls is None or cls.spec.hidden:
+            continue
+        if name in map(snake_case, (type, canvas_name(type, cls), *cls.spec.aliases)):
+            return type
+    return None
 
 
 def resolve_type(registry: Registry, name: str) -> str:

@@ -26,6 +26,13 @@ from vgd_kernel.model.builder.parameters import (
     hints_of,
     plain,
 )
+from vgd_kernel.model.builder.step_parameters import (
+    STEP_PARAMETERS,
+    effective_settings,
+    split_step_settings,
+    step_names,
+    with_step_settings,
+)
 from vgd_kernel.model.builder.symbols import (
     Expression,
     NodeArgumentError,
@@ -64,6 +71,7 @@ class Signature:
         positional: Names of those that may be passed by position.
         defaults: The fields of a node that is given no argument.
         example: A call, or an empty string.
+        step_names: The names of the `STEP_PARAMETERS` by key; empty if the type has no input.
     """
 
     def __init__(self, cls: type[Node], sugar: Sugar) -> None:
@@ -81,12 +89,20 @@ class Signature:
         }
         every = {**written, **derived, **written}
         own_keys = {key for each in every.values() for key in each.keys}
-        if all(each.kind != "**" or each.annotation == "Column" for each in every.values()):
+        takes_any_keyword = any(
+            each.kind == "**" and each.annotation != "Column" for each in every.values()
+        )
+        if not takes_any_keyword:
             every |= {
                 each.name: each
                 for each in ANNOTATIONS
                 if each.name not in every and own_keys.isdisjoint(each.keys)
             }
+        self.step_names: dict[str, str] = {}
+        if cls.spec.inputs:
+            self.step_names = step_names(every, takes_any_keyword=takes_any_keyword)
+        for key, name in self.step_names.items():
+            every[name] = replace(STEP_PARAMETERS[key], name=name)
         if sugar.positional is not None:
             self.positional = sugar.positional
         else:
@@ -190,7 +206,7 @@ class Signature:
         owners: dict[str, str] = {}
         implied: dict[str, Any] = {}
         for name, parameter in self.parameters.items():
-            if name not in arguments:
+            if name not in arguments or name in self.step_names.values():
                 continue
             for key, value in self._write(parameter, arguments[name]).items():
                 if key == "credentials":
@@ -204,6 +220,20 @@ class Signature:
         fields = implied | fields
         fields |= self._required_modes(fields, owners)
         return self._finish(fields) if self._finish else fields
+
+    def _step_settings(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
+        """Return the step settings that bound arguments set, by their keys under ``vgd``."""
+        settings: dict[str, Any] = {}
+        for name in self.step_names.values():
+            if name in arguments:
+                settings |= self._write(self.parameters[name], arguments[name])["vgd"]
+        if "retryDelay" in settings and "retries" not in settings:
+            retries, delay = self.step_names["retries"], self.step_names["retryDelay"]
+            raise NodeArgumentError(
+                f"In {self.method}(), {delay} has no effect without {retries}. Set that, or remove "
+                f"{delay}."
+            )
+        return effective_settings(settings)
 
     def _write(self, parameter: Parameter, value: Any) -> Fields:
         try:
@@ -269,7 +299,8 @@ class Signature:
             key: value for key, value in fields.items() if key not in complete or _is_rows(value)
         }
         left_out = ("type", *as_list(arguments.get("omit", ())))
-        return {key: value for key, value in (entry | raw).items() if key not in left_out}
+        entry = with_step_settings(entry | raw, self._step_settings(arguments))
+        return {key: value for key, value in entry.items() if key not in left_out}
 
     def _in_call(self, problem: Problem) -> Problem:
         """Return a problem with advice about the call, instead of the form or the flow file."""
@@ -310,6 +341,9 @@ class Signature:
                     keywords.name: current.get(keywords.name, {}) | updates[keywords.name],
                 }
         names, keys = {each.name for each in named}, {key for each in named for key in each.keys}
+        retries = self.step_names.get("retries")
+        if retries in names and retries not in updates:  # the delay is reset with it
+            names.add(self.step_names["retryDelay"])
         unchanged = {name: value for name, value in current.items() if name not in (*names, "omit")}
         raw = {key: value for key, value in current.get("raw", {}).items() if key not in keys}
         stored = self.stored({**unchanged, **updates, "raw": raw | dict(updates.get("raw", {}))})
@@ -318,6 +352,8 @@ class Signature:
             each.keys[0] for each in named if each in ANNOTATIONS and each.keys[0] in entry
         ):
             stored.setdefault(key, type(entry[key])())  # None resets it
+        if "vgd" in entry and not names.isdisjoint(self.step_names.values()):
+            stored.setdefault("vgd", {})  # its last setting was reset
         return {
             key: value
             for key, value in stored.items()
@@ -334,6 +370,15 @@ class Signature:
         Args:
             without: Parameters that must not be used.
         """
+        settings: dict[str, Any] = {}
+        if self.step_names:
+            entry, settings = split_step_settings(entry)
+        arguments = self._field_arguments(entry, without)
+        if arguments is None:
+            return None
+        return arguments | {self.step_names[key]: value for key, value in settings.items()}
+
+    def _field_arguments(self, entry: Fields, without: Iterable[str]) -> dict[str, Any] | None:
         target = {key: value for key, value in entry.items() if key not in PLACE}
         present = self.defaults | target
         changed = {k for k, v in target.items() if not same(v, self.defaults.get(k, MISSING))}
@@ -341,6 +386,8 @@ class Signature:
             changed |= self._required_with_name.keys() & target.keys()
         candidates = {}
         for name, parameter in self.parameters.items():
+            if name in self.step_names.values():
+                continue
             try:
                 value = parameter.read(present)
             except _UNREADABLE:

@@ -34,6 +34,9 @@ from vgd_kernel.notebook.node_ref import Gathered
 
 FUNCTIONS_MAGIC = "%%flow"
 
+GATHERING = ("gather", "after")
+"""The methods of a flow that return `Gathered`. They build nothing, so they are not recorded."""
+
 
 class _OpaqueError(Exception):
     """The statement is not a chain statement."""
@@ -165,7 +168,9 @@ def _record_values(
     match code:
         case ast.Subscript(value=owner, slice=ast.Constant()) if owner in marks:
             return
-        case ast.Call(func=ast.Attribute(attr="gather"), args=items) if isinstance(value, Gathered):
+        case ast.Call(func=ast.Attribute(attr=method), args=items) if (
+            method in GATHERING and isinstance(value, Gathered)
+        ):
             nodes: Sequence[Any] = value._outputs()
         case ast.List(elts=items) | ast.Tuple(elts=items) if isinstance(value, list | tuple):
             nodes = value

@@ -14,6 +14,7 @@ from vgd_kernel.model.builder.decompiler import python_value
 from vgd_kernel.model.builder.defaults import first_tab
 from vgd_kernel.model.builder.signatures import Signature, signature_of
 from vgd_kernel.model.builder.symbols import is_keyword_argument, literal
+from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.revisions.difference import MISSING, same
@@ -223,9 +224,18 @@ class _Node:
         for step in (maker, *setters_of(replay, self._id)):
             number = replay.steps.index(step)
             own = [k for k in keys if last.get(k, 0) <= number and (step.call, k) not in tried]
+            if "vgd" in own and step.code and self._would_write_raw_settings(step):
+                own.remove("vgd")  # `append` writes them as arguments of `configure`
             if own and step.code and step.call.method != "move":
                 return step, own
         return None
+
+    def _would_write_raw_settings(self, step: Step) -> bool:
+        """Return whether a call that takes fields would get step settings as a new ``vgd={…}``."""
+        replay, entry = self._editor.replay, self._editor.target[self._id]
+        if step.call.method == "update" or signature_of_step(replay, step) is not None:
+            return False
+        return bool(stored_step_settings(entry)) and "vgd" not in written_arguments(replay, step)
 
     def append(self) -> None:
         """Add a statement that changes the fields."""

@@ -25,7 +25,7 @@ from vgd_kernel.notebook.cells.argument_values import (
     Values,
     key_of,
 )
-from vgd_kernel.notebook.cells.call_locations import receiver_of
+from vgd_kernel.notebook.cells.call_locations import GATHERING, receiver_of
 from vgd_kernel.notebook.cells.comparison import (
     Renaming,
     Wire,
@@ -36,7 +36,7 @@ from vgd_kernel.notebook.cells.comparison import (
 )
 from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, Data, fields_of
 from vgd_kernel.notebook.cells.text import CellText
-from vgd_kernel.notebook.node_methods import add_node, signature_in
+from vgd_kernel.notebook.node_methods import add_node, signature_in, with_waiting
 from vgd_kernel.notebook.node_ref import Gathered, NodeLike, NodeRef
 
 if TYPE_CHECKING:
@@ -246,8 +246,9 @@ class Replay(Values):
         value = statement.value if isinstance(statement, ast.Assign | ast.Expr) else None
         while isinstance(value, ast.Subscript) and isinstance(value.slice, ast.Constant):
             value = value.value
-        if isinstance(value, ast.Call) and getattr(value.func, "attr", "") == "gather":
-            return all(isinstance(each, ast.Name) and each.id in self.scope for each in value.args)
+        if isinstance(value, ast.Call) and getattr(value.func, "attr", "") in GATHERING:
+            names = [getattr(each, "id", "") for each in value.args]
+            return bool(names) and all(name in self.scope for name in names)
         is_lookup = value is not getattr(statement, "value", None) and bool(self.steps)
         return isinstance(value, ast.Name) and (
             value.id in self.scope or (value.id == self.draft.variable and is_lookup)
@@ -274,9 +275,11 @@ class Replay(Values):
                 return self.flow
             case ast.Call() | ast.BinOp() if call := self.statements[-1].text.call_at(code):
                 return self._interpret(code, call)
-            case ast.Call(func=ast.Attribute(value=owner, attr="gather"), args=args):
+            case ast.Call(func=ast.Attribute(value=owner, attr=name), args=args) if (
+                name in GATHERING
+            ):
                 if self._try(owner) is self.flow and key_of(code) not in self.known:
-                    return self.flow.gather(*self.items(args))
+                    return getattr(self.flow, name)(*self.items(args))
             case ast.Subscript(value=owner, slice=key):
                 if isinstance(value := self._try(owner), NodeRef):
                     return value[self.of(key)]
@@ -348,7 +351,7 @@ class Replay(Values):
                 id, port = self.draft.rebound[id]
             return NodeRef(self.flow, self.fresh[id], port)
         if isinstance(value, Gathered):
-            return Gathered(self.flow, self._ours(value._outputs()))
+            return Gathered(self.flow, self._ours(value._outputs()), value._waits)
         if type(value) in (list, tuple):
             return type(value)(map(self._ours, value))
         if type(value) is dict:
@@ -372,9 +375,7 @@ class Replay(Values):
         if call.is_literal:
             self._apply(call.changes)
         elif call.type:
-            result = self._add(
-                call, () if receiver is self.flow else receiver._outputs(), args, kwargs
-            )
+            result = self._add(call, receiver, args, kwargs)
         elif call.method != "Flow":
             name = {">>": "__rshift__", "[]": "__getitem__"}.get(call.method, call.method)
             result = getattr(receiver, name)(*args, **kwargs)
@@ -388,11 +389,13 @@ class Replay(Values):
         return result
 
     def _add(
-        self, call: Call, sources: Sequence[NodeRef], args: Sequence[Any], kwargs: Mapping[str, Any]
+        self, call: Call, receiver: Any, args: Sequence[Any], kwargs: Mapping[str, Any]
     ) -> NodeRef:
         """Carry out a node method."""
         flow, signature = self.flow, signature_in(self.flow.registry, call.type)
-        key, (earlier, entry) = repr((args, kwargs)), self._reusable.get(call, ("", {}))
+        sources = () if receiver is flow else receiver._outputs()
+        waits = receiver is not flow and receiver._waits
+        key, (earlier, entry) = repr((args, kwargs, waits)), self._reusable.get(call, ("", {}))
         if key == earlier and len(sources) == 1 and sources[0].entry.get("z") == entry["z"]:
             id = flow._free_id(str(entry.get("name") or signature.cls.spec.type))
             flow.adopt_entry({**entry, "id": id})
@@ -400,6 +403,8 @@ class Replay(Values):
             self._made[call] = key, entry
             return node
         arguments = signature.bind(args, kwargs)
+        if waits:
+            arguments = with_waiting(signature, arguments)
         node = add_node(flow, call.type, arguments, sources)
         kinds = {signature.parameters[n].refers_to for n in arguments if n in signature.parameters}
         if (

@@ -13,13 +13,14 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.argument_values import Values
 from vgd_kernel.notebook.cells.arguments import Arguments, value_of
-from vgd_kernel.notebook.cells.call_locations import receiver_of
+from vgd_kernel.notebook.cells.call_locations import GATHERING, receiver_of
 from vgd_kernel.notebook.cells.comparison import Difference, Wire
 from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, live_wires
 from vgd_kernel.notebook.cells.fields import drop_call, setters_of
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.notebook.node_ref import Gathered
 
 
 def step_that_wires(replay: Replay, wire: Wire, *, removed: bool = False) -> Step | None:
@@ -34,13 +35,21 @@ def source_code(replay: Replay, step: Step, output: Output) -> ast.expr | None:
     assert step.code is not None, "it is in a chain statement"
     receiver = receiver_of(step.code)
     arguments = (*getattr(step.code, "args", ()), *getattr(step.code, "keywords", ()))
-    codes = [*_gathered(receiver), receiver, *map(value_of, arguments)]
+    codes = [*gathered_items(replay, receiver), receiver, *map(value_of, arguments)]
     return next((each for each in codes if replay.output(each) == output), None)
 
 
-def _gathered(code: ast.expr) -> list[ast.expr]:
-    is_gather = isinstance(code, ast.Call) and getattr(code.func, "attr", "") == "gather"
-    return code.args if is_gather else []  # type: ignore[attr-defined]  # it is a call
+def gathered_items(replay: Replay, code: ast.expr) -> list[ast.expr]:
+    """Return the arguments of ``flow.gather(…)`` or ``flow.after(…)``; none for other code."""
+    if not isinstance(code, ast.Call) or getattr(code.func, "attr", "") not in GATHERING:
+        return []
+    return code.args if isinstance(replay.outputs.get(code), Gathered) else []
+
+
+def is_after(replay: Replay, code: ast.expr) -> bool:
+    """Return whether an expression evaluates to the result of ``flow.after(…)``."""
+    value = replay.outputs.get(code)
+    return isinstance(value, Gathered) and value._waits
 
 
 # Removing wires
@@ -94,19 +103,23 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
         return False
     if source is receiver:
         return editor.edit(step.statement, chains.extracted(text, statement, source, "", flow))
-    if source not in _gathered(receiver):  # an argument, which names the node without a wire now
+    if source not in gathered_items(replay, receiver):
+        # an argument, which names the node without a wire now
         id = literal(replay.fresh[wire.id])
         return editor.edit(step.statement, chains.extracted(text, statement, source, "", id))
-    return editor.edit(step.statement, _without_item(editor, step, source))
+    # Without its last node, `flow.after` goes too; the fields phase then writes the waiting.
+    may_cause = ("field",) if is_after(replay, receiver) else ()
+    return editor.edit(step.statement, _without_item(editor, step, source), may_cause=may_cause)
 
 
 def _without_item(editor: Editor, step: Step, item: ast.expr) -> list[Edit]:
-    """Return the edits that take a node out of the ``flow.gather(…)`` before a call."""
+    """Return the edits that take a node out of ``flow.gather(…)`` or ``flow.after(…)``."""
     text, gather = step.statement.text, receiver_of(step.code)  # type: ignore[arg-type]  # it has code
     assert isinstance(gather, ast.Call)
     above = chains.extracted(text, step.statement.code, item, "", "")[:-1]
     rest = [each for each in gather.args if each is not item]
-    if len(rest) < 2 and not any(isinstance(each, ast.Starred | ast.BinOp) for each in rest):
+    fewest = 1 if is_after(editor.replay, gather) else 2
+    if len(rest) < fewest and not any(isinstance(each, ast.Starred | ast.BinOp) for each in rest):
         return [
             *above,
             text.replacing(gather, text.code(rest[0]) if rest else editor.draft.variable),
@@ -125,7 +138,8 @@ def drop_repeated_sources(editor: Editor) -> None:
         replay, receiver = editor.replay, receiver_of(step.code)
         values = [*step.code.args, *(each.value for each in step.code.keywords)]
         named = set(map(replay.output, values))
-        for code in (*_gathered(receiver), receiver) if before != replay.entries.get(id) else ():
+        sources = (*gathered_items(replay, receiver), receiver)
+        for code in sources if before != replay.entries.get(id) else ():
             if (output := replay.output(code)) and output in named:
                 _cut_step(editor, step, Difference("unwire", output[0], id, output[1]))
                 break
@@ -162,7 +176,7 @@ def _chain(editor: Editor, wire: Difference) -> bool:
     source = editor.name(wire.id, wire.port, step.statement.scope)
     if editor.replay.outputs.get(receiver) is editor.replay.flow:
         edit = text.replacing(receiver, source)
-    elif items := _gathered(receiver):
+    elif items := gathered_items(editor.replay, receiver):
         end = text.span(items[-1])[1]
         edit = Edit(end, end, f", {source}")
     else:

@@ -23,7 +23,7 @@ from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.notebook.cells import chains, wires
+from vgd_kernel.notebook.cells import chains, waiting, wires
 from vgd_kernel.notebook.cells.argument_values import module_of
 from vgd_kernel.notebook.cells.comparison import Wire, settings, wires_in
 from vgd_kernel.notebook.cells.editor import Editor, EditRefused, edited, live_wires, variable_stem
@@ -61,6 +61,7 @@ def write_graph(editor: Editor) -> None:
         nodes.restore()
         wires.ungroup(editor)
         nodes.add_shared()
+        waiting.remove_after(editor)
         write_fields(editor, besides=(*_LATER, "z"), may_append=False)
         wires.remove_entries(editor, may_append=False)
         nodes.insert()
@@ -75,6 +76,7 @@ def write_graph(editor: Editor) -> None:
         write_fields(editor, besides=("order",), may_append=True)
     wires.drop_redundant_rewiring(editor)
     wires.order_wires(editor)
+    waiting.write_after(editor)
     simplify(editor)
 
 

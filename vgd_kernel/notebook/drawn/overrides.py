@@ -7,6 +7,7 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.convert.svg import OVERRIDES_HEADING
+from vgd_kernel.model.document.step_settings import STEP_KEYS, stored_step_settings
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, has_role
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, FieldDifference, differences
@@ -55,6 +56,9 @@ def overrides(
                 where += [f"before {listed(targets)}"] * bool(targets)
                 yield id, " ".join(["added", *where, *_settings(new[id], registry)])
             for field in (each.field for each in change.fields if each.field not in _NOT_SETTINGS):
+                if field == "vgd":
+                    yield from ((id, text) for text in _options(code[id], canvas[id]))
+                    continue
                 sides = (names.in_field(field, side[id].get(field, MISSING)) for side in (old, new))
                 yield id, _field(FieldDifference(field, *sides))
         # wires that only lead through added or deleted steps need no line of their own
@@ -113,12 +117,28 @@ def _settings(entry: Entry, registry: Registry) -> list[str]:
         if field not in {*_NOT_SETTINGS, "type", "name", "z", "vgd"}
         and value != defaults.get(field, "")
     ]
+    settings += [_setting(key, value) for key, value in stored_step_settings(entry).items()]
     return [f"({_short('; '.join(settings))})"] if settings else []
 
 
+def _options(before: Entry, after: Entry) -> Iterator[str]:
+    """Describe the differences under ``vgd``: each step setting, and the rest in one line."""
+    old, new = stored_step_settings(before), stored_step_settings(after)
+    for key in STEP_KEYS:
+        if old.get(key) != new.get(key):
+            yield _field(FieldDifference(key, old.get(key, MISSING), new.get(key, MISSING)))
+    if old == new or _other_options(before) != _other_options(after):
+        yield "pinned data or options changed"
+
+
+def _other_options(entry: Entry) -> Any:
+    options = entry.get("vgd") or {}
+    if not isinstance(options, Mapping):
+        return options
+    return {key: value for key, value in options.items() if key not in STEP_KEYS}
+
+
 def _field(change: FieldDifference) -> str:
-    if change.field == "vgd":
-        return "pinned data or options changed"
     before, after = change.before, change.after
     if before == after:
         return f"{change.field} changed {REDACTED}"

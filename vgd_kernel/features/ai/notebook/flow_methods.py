@@ -116,7 +116,7 @@ class FlowAI(BaseFlow):
         secrets = list(cls.credential_fields) if issubclass(cls, NodeWithCredentials) else []
         if typed := {name: plain.pop(name) for name in secrets if name in plain}:
             plain["credentials"] = {**plain.get("credentials", {}), **typed}
-        own = entry.get("vgd")
+        own = plain.get("vgd", entry.get("vgd"))
         if plain.get("credentials") and isinstance(own, Mapping) and "secrets" in own:
             # a stored secret would go before the new one
             plain["vgd"] = {key: own[key] for key in own if key not in ("secrets", "secretsOf")}
