@@ -167,7 +167,7 @@ def _fragments(text: str) -> Iterator[tuple[int, str]]:
 
 
 def _is_common(fragment: str) -> bool:
-    words = re.sub(r"\w*://[\w.:-]++(?![^/]*@)", "", fragment).strip(punctuation).split()
+    words = re.sub(r"\w*://[\w.:-]+(?![\w.:-]|[^/]*@)", "", fragment).strip(punctuation).split()
     return len("".join(words)) < 2 * SHORTEST and all(map(is_ordinary, words))
 
 

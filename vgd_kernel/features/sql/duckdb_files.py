@@ -13,7 +13,7 @@ from vgd_kernel.features.sql.losses import losses
 from vgd_kernel.features.sql.model import Arguments, Database
 from vgd_kernel.features.sql.statements import tokens_of, words_of
 
-_STRING = r"'(?:[^']|'')*+'"
+_STRING = r"'[^']*(?:''[^']*)*'(?!')"
 MAY_READ_FILE = re.compile(r"(?i)\bcopy\b|[._](csv|tsv|parquet|(nd)?json)|parquet_scan")
 _FILE = re.compile(
     r"(?i)\b((?:read_(?:csv|n?d?json|parquet)\w*|parquet_scan)"

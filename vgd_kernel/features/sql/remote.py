@@ -96,7 +96,7 @@ _SESSION_DAYS = (
 )
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
 _SETTING = re.compile(
-    r"(?is)\A(\s|--[^\n]*\n|/\*.*?\*/)*+"
+    r"(?is)\A(\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
     r"(set\s+(?!global\b|statement\b|password\b)|use\b|alter\s+session\b|select\s+set_config\b)"
 )
 _DOMAINS = "SELECT typname, format_type(typbasetype, typtypmod) FROM pg_type WHERE typtype = 'd'"

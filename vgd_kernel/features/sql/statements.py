@@ -20,12 +20,12 @@ from vgd_kernel.model.errors import FlowError, MessageError
 MAX_CHARACTERS = 1_000_000
 
 _COMMON = r"""/\*.*?(?:\*/|\Z)|"[^"]*(?:""[^"]*)*"?|`[^`]*`?|'[^']*'?|\w[\w$]*|\?\??|::
-    |(?<![\w'")\]]):(?:[^\W\d]\w*|"(?:[^"]|"")++")|\s+|."""
+    |(?<![\w'")\]]):(?:[^\W\d]\w*|"(?:[^"]|"")+"(?!"))|\s+|."""
 _OWN_TOKENS = {
-    "postgresql": r"--[^\r\n]*|[eE]'(?:[^'\\]|\\.|'')*+'?|(\$(?:[^\W\d]\w*)?\$).*?(?:\1|\Z)",
-    "mysql": r"""(?:\#|--(?!\S))[^\n]*\n?|'(?:[^'\\]|\\.|'')*+'?|"(?:[^"\\]|\\.|"")*+"?""",
+    "postgresql": r"--[^\r\n]*|[eE]'(?:[^'\\]+|\\.|'')*'?|(\$(?:[^\W\d]\w*)?\$).*?(?:\1|\Z)",
+    "mysql": r"""(?:\#|--(?!\S))[^\n]*\n?|'(?:[^'\\]+|\\.|'')*'?|"(?:[^"\\]+|\\.|"")*"?""",
     "mysql-no-escapes": r"(?:\#|--(?!\S))[^\n]*\n?",
-    **dict.fromkeys(("sqlite", "mssql"), r"--[^\r\n]*|\[(?:[^\]]|\]\])*+\]?"),
+    **dict.fromkeys(("sqlite", "mssql"), r"--[^\r\n]*|\[[^\]]*(?:\]\][^\]]*)*\]?"),
 }
 _TOKENS = {name: re.compile(f"{own}|{_COMMON}", re.S | re.X) for name, own in _OWN_TOKENS.items()}
 _BLANK = re.compile(r"\s|--|/\*|#.", re.S)  # whitespace or a comment

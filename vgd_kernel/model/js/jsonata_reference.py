@@ -22,7 +22,7 @@ _NUMBER = "\ue000number"
 HOLE = {_NUMBER: "hole"}
 """Stands for a missing item of a sparse array in an input."""
 _INPUT = "\ue000input"
-_STRING_OR_NONFINITE = re.compile(r'"(?:[^"\\]|\\.)*+"|(NaN|-?Infinity)')
+_STRING_OR_NONFINITE = re.compile(r'"[^"\\]*(?:\\.[^"\\]*)*"|(NaN|-?Infinity)')
 
 _GRACE_S = 5.0
 """jsonata.js checks its time between steps. After this much more, a single step is stopped."""

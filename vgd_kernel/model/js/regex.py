@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable
 
 from vgd_kernel.model.errors import ThrownError
+from vgd_kernel.model.python.patterns import compile_pattern
 
 _SPACE = r"\t\n\v\f\r \u00a0\u1680\u2000-\u200a\u2028\u2029\u202f\u205f\u3000\ufeff"
 _CLASSES = {
@@ -153,7 +154,7 @@ def compile_regex(
     """
     try:
         pattern = translate(source, several_lines=several_lines)
-        return _compiled(pattern, re.IGNORECASE if ignore_case else 0)
+        return compile_pattern(pattern, re.IGNORECASE if ignore_case else 0)
     except (re.error, OverflowError, RecursionError) as error:
         message = error.msg if isinstance(error, re.error) else str(error)
         reason = next(
@@ -167,22 +168,6 @@ def compile_regex(
                 "backslash."
             ),
         ) from None
-
-
-def _compiled(pattern: str, flags: int) -> re.Pattern[str]:
-    """Compile a pattern, using `regex` for variable-length lookbehind, which `re` lacks."""
-    try:
-        return re.compile(pattern, flags)
-    except re.error as error:
-        if "look-behind" not in error.msg:
-            raise
-    import regex  # only such patterns need it
-
-    try:
-        compiled: re.Pattern[str] = regex.compile(pattern, flags)
-    except regex.error as error:
-        raise re.error(str(error)) from None
-    return compiled
 
 
 def replacer(text: str) -> Callable[[re.Match[str]], str]:

@@ -52,9 +52,9 @@ _BEFORE_KEY = re.compile(
 )
 _ASSIGNED = re.compile(
     r"""(?P<query>[?&#](?=[\w.%$\[\]-]+=))?(?P<tag><)?(?P<option>(?<=-H ['"])|(?<=-header ['"]))?"""
-    r"(?<![\w-])(?<!\$\{)(?P<name>(?(query)[\w.%$\[\]-]++|[\w-]++))"
+    r"(?<![\w-])(?<!\$\{)(?P<name>(?(query)[\w.%$\[\]-]+(?![\w.%$\[\]-])|[\w-]+(?![\w-])))"
     r"""(?(tag)[^<>\n]*>\s*|['"]? *[:=](?!//)(?(query)|(?: *[|>]?-?\r?\n(?= ))?[ \t]*))"""
-    r"|://(?:[^\s?]{1,500}\?(?=[\w%+-]++(?!=))|(?=[^\s?]{0,100}hook)[^\s/]+/)"
+    r"|://(?:[^\s?]{1,500}\?(?=[\w%+-]+(?![\w%+=-]))|(?=[^\s?]{0,100}hook)[^\s/]+/)"
 )
 _NEXT_FIELD = r"""[&;, ] ?["']?(?:[A-Za-z][a-z][\w.%\[\]-]+|[a-z]+|[A-Z_]{3,})["']?[=:]|</[\w:]+>"""
 _TO_END_OF_LINE = re.compile(rf"""(?!\0|(["']).*\1).+?(?={_NEXT_FIELD}|\r?\n|$)""")
@@ -62,7 +62,7 @@ _TO_END_OF_WORD = re.compile(r"""[^\s\0&]\S*?(?=&[\w.%$\[\]-]+=|</?\w+>|["'),.>]
 
 _SYNTAX = re.compile(  # separates the pieces of a run, and is rarely part of a password
     r"""(\$\{secret:[\w.-]+\}|\{\{+[#/^&]?[a-z_.]+\}\}+|</?[a-z][a-z:]*[1-6]?/?>|\\?"[:,]\\?"|"""
-    r"""^[{\[(]*["']|["'][)\]},;>]*$|\b[a-z][a-z\d+]*://(?:[\w.:-]++(?![^/]*@))?|"""
+    r"""^[{\[(]*["']|["'][)\]},;>]*$|\b[a-z][a-z\d+]*://(?:[\w.:-]+(?![\w.:-]|[^/]*@))?|"""
     r"(?:^|[?&;])(?:[A-Z]?[a-z_]{2,}(?:[A-Z][a-z]+)*=(?=[^=])|(?:[a-z]|[A-Z]{3,})=(?=\0))"
     r"|(?:^|/)(?:[a-z]{3,}/)+|data:image/.*)"
 )
@@ -78,7 +78,9 @@ _READABLE = re.compile(
 _SYMBOL_INSIDE = re.compile(r"[^\W_][!#$%^&?@~]+[^\W_]")
 _WORD = re.compile(r"[A-Z]?[^\W\dA-Z_]+|[A-Z]+(?![^\W\dA-Z_])|\d+")
 _NUMBERED = re.compile(r"\d{1,6}0*|\d{1,4}[a-zA-Z]{1,3}|(?:[a-z]+|[A-Z]{1,5}|[A-Z][a-z]{2,4})\d\d?")
-_CONSONANTS = re.compile(r"(?:s?ch|[tsgp]h|ck|s[tq]|ng|ht|tl|[b-df-hj-np-tv-xz]){5}+")
+_CONSONANTS = re.compile(  # the lookahead keeps a pair such as "th" from counting as two
+    r"(?:(?=(s?ch|[tsgp]h|ck|s[tq]|ng|ht|tl|[b-df-hj-np-tv-xz]))\1){5}"
+)
 
 
 class Hidden(NamedTuple):

@@ -36,7 +36,7 @@ _FREE_TEXT = ("", "source", "info", *_CODE_FIELDS)
 _KEY = re.compile(r"(?=\w*[a-z])(?=\w*[A-Z])(?=\w*\d)[^\W_]{12,}")
 _ASSIGNS = re.compile(r"\$code|\$text\.(?:env|rules|props|parameters)\.")
 _USES_SECRET = re.compile(r"(?:header|cookie|password|token).*", re.IGNORECASE)
-_PASSPHRASE = re.compile(r"(?:[A-Za-z][a-z]++[\W_]*){3}")
+_PASSPHRASE = re.compile(r"(?:[A-Za-z][a-z]+(?![a-z])[\W_]*){3}")
 _ROWS = (
     ("keyValue", "valueValue", "valueType"), ("keyType", "valueValue", "valueType"),
     ("p", "to", "tot"), ("p", "v", "vt"), ("name", "value", "type"), ("name", "default", "type"),

@@ -4,13 +4,13 @@ The keys are those of Node-RED's ``httpNodeCors`` and ``httpAdminCors`` (the opt
 package), in snake case. Source: Fetch standard, "CORS protocol".
 """
 
-import re
 from collections.abc import Mapping, Sequence
 from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
 from vgd_kernel.model.net.http import AsgiApp
+from vgd_kernel.model.python.patterns import compile_pattern
 from vgd_kernel.services.network.layers import adding_headers
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.responses import Answer, Receive, Send, send_answer
@@ -121,7 +121,7 @@ def _is_pattern(text: str) -> bool:
 
 def _matches(allowed: str, origin: str) -> bool:
     if _is_pattern(allowed):
-        return re.search(allowed[1:-1], origin) is not None
+        return compile_pattern(allowed[1:-1]).search(origin) is not None
     return allowed == origin
 
 

@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterable
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.js.text import decode_component
+from vgd_kernel.model.python.patterns import compile_pattern
 
 Match = Callable[[str], dict[str, str] | None]
 """Give the parameters of a path that matches, else None."""
@@ -35,7 +36,7 @@ def compile_route(url: str) -> Match:
     names: list[str] = []
     pattern = "".join(_part(token, names) for token in _TOKEN.finditer(url.rstrip("/")))
     try:
-        compiled = re.compile(pattern + "/?", re.IGNORECASE)
+        compiled = compile_pattern(pattern + "/?", re.IGNORECASE)
     except re.error as error:
         raise FlowError(
             f'The URL "{url}" is not a valid path pattern: {error}. Use a path such as /a/:name.'

@@ -233,7 +233,7 @@ _EXCEL_RECORDS = {
 }  # fmt: skip
 _RTF_SCRIPT = re.compile(
     rb"(?<!\\)(\\(super|sub)(?![a-z]) ?"
-    rb"(?:\\(?!u-?\d|nosupersub|plain|chftn)[a-z]++-?\d*+ ?|[\r\n])*+)"
+    rb"(?:\\(?!u-?\d|nosupersub|plain|chftn)[a-z]+-?\d* ?|[\r\n])*)"
     rb"((?:[^\\{}]|\\'\w\w|\\u-?\d+)*)"
 )
 _RTF_ASIDE = re.compile(rb"(?<!\\)\{(?:\\\*)?\\(?:(header|footer)[lrf]?|annotation)(?![a-z]) ?")

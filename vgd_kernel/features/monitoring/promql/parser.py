@@ -23,6 +23,7 @@ from vgd_kernel.features.monitoring.promql.syntax import (
     Selector,
     kind_of,
 )
+from vgd_kernel.model.python.patterns import compile_pattern
 from vgd_kernel.model.units.times import parse_duration
 
 MAX_CHARACTERS = 10_000
@@ -296,6 +297,6 @@ def _pattern(text: str) -> re.Pattern[str]:
         _unsupported(f"{foreign[0]} in a regular expression")
     try:
         with warnings.catch_warnings(action="ignore"):  # FutureWarnings about nested sets
-            return re.compile(text, re.ASCII | re.DOTALL)
+            return compile_pattern(text, re.ASCII | re.DOTALL)
     except (re.error, OverflowError, RecursionError, ValueError) as error:
         raise PromqlError(f"invalid regular expression {text!r}: {error}.") from None
