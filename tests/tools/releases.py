@@ -16,6 +16,9 @@ PREVIOUS = "0.2.0"
 SNAPSHOTS = {"0.3.0.dev0": "9f3c9dd7"}
 """Commits between releases whose stored files have to stay readable."""
 
+BASELINES = {"0.3.0.dev1": "abb2e909"}
+"""Commits on which the results in ``tests/recorded`` were recorded. New programs use the last."""
+
 
 def extract(archive: tarfile.TarFile, folder: Path) -> None:
     """Extract an archive of this project; Python has extraction filters only since 3.11.4."""
@@ -26,7 +29,7 @@ def extract(archive: tarfile.TarFile, folder: Path) -> None:
 def unpack(release: str, folder: Path) -> str:
     """Unpack a release or snapshot; return the PYTHONPATH under which it replaces today's code."""
     parts = ("vgd_kernel", "server_ext/vgd_server", "pyproject.toml")
-    commit = (RELEASES | SNAPSHOTS)[release]
+    commit = (RELEASES | SNAPSHOTS | BASELINES)[release]
     done = subprocess.run(
         ["git", "archive", commit, *parts], cwd=ROOT, capture_output=True, check=False
     )
