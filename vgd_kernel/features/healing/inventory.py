@@ -20,6 +20,7 @@ from vgd_kernel.model.python.syntax import parse_python
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
     from vgd_kernel.engine.planning.compile import NodePlan
+from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
 
 _JS_ASSIGNED = re.compile(r"(?<![.\w$])([A-Za-z_$][\w$]*)\s*(?:[-+*/|&?]{0,2}=(?![=>])|\+\+|--)")
 _JS_DECLARED = re.compile(r"(?:\b(?:let|const|var)\s+|[,({]\s*)([A-Za-z_$][\w$]*)")
@@ -110,9 +111,9 @@ def _in_memory(plan: NodePlan, node: str) -> Iterator[str]:
     entry, kind = plan.entry, plan.builtin_type
     if plan.config is not None and not kind:
         yield f"whatever {node} keeps in memory"  # the node of a package
-    elif kind in ("python", "function"):
-        code = str(entry.get("code" if kind == "python" else "func") or "")
-        is_python = kind == "python" or entry.get("language") == "python"
+    elif kind in (*PYTHON_TYPES, "function"):
+        code = str(entry.get("code" if kind in PYTHON_TYPES else "func") or "")
+        is_python = kind in PYTHON_TYPES or entry.get("language") == "python"
         if names := sorted(set(_python_variables(code) if is_python else _js_variables(code))):
             yield f"the variables of {node} ({_listed(names)})"
         has_setup = _has_setup(code) if is_python else False

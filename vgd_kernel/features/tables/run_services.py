@@ -1,10 +1,11 @@
-"""Gives a run the table services: `Publishing` (files, PDFs) and `Planner` (lazy queries)."""
+"""Gives a run the table services: `Publishing`, `Planner` (lazy queries) and `TableFunctions`."""
 
 from __future__ import annotations
 
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.settings import TableSettings
+from vgd_kernel.model.python.table_functions import TableFunctions
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
@@ -15,7 +16,17 @@ from vgd_kernel.system.address_space import limit_reservations
 
 def services(settings: Settings) -> dict[type, object]:
     limit_reservations(whole_environment())  # before the run starts threads and loads pandas
-    return {Publishing: LazyProxy(_publishing), Planner: LazyProxy(lambda: _planner(settings))}
+    return {
+        Publishing: LazyProxy(_publishing),
+        Planner: LazyProxy(lambda: _planner(settings)),
+        TableFunctions: LazyProxy(_function_steps),
+    }
+
+
+def _function_steps() -> TableFunctions:
+    from vgd_kernel.features.tables.nodes._function_step import FunctionSteps
+
+    return FunctionSteps()
 
 
 def _planner(settings: Settings) -> Planner:

@@ -16,6 +16,7 @@ from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX, builtin_type
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.node import Receive, config_field
+from vgd_kernel.model.python.table_functions import TableCall
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
 
 SANDBOX_TYPE = "sandbox"
@@ -277,6 +278,11 @@ class ConfinedPlace(Protocol):
 class Sandboxes(Protocol):
     def handler(self, ctx: Context, policy: Policy, code: NodeCode) -> Receive:
         """Return the handler of a node whose code runs confined; to be called in ``start``."""
+
+    def table_call(
+        self, ctx: Context, policy: Policy, code: NodeCode, arguments: Mapping[str, Any]
+    ) -> TableCall:
+        """Like `handler`, for code whose ``handle`` takes a table and keyword arguments."""
 
     def open(
         self,

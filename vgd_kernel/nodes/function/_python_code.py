@@ -23,6 +23,7 @@ from vgd_kernel.model.llm.tool_functions import answering_calls
 from vgd_kernel.model.python.code_analysis import python_paths
 from vgd_kernel.model.python.results import emit_result, is_message_list
 from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.model.python.table_functions import HANDLE, handle_of, raise_if_table_was_expected
 from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
 from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
 from vgd_kernel.model.security.confinement import NodeCode, Policy, Sandboxes
@@ -31,9 +32,6 @@ from vgd_kernel.nodes.function._python_display import display_of
 
 Function = Callable[[Message], Any]
 
-
-HANDLE = "handle"
-"""Name of the function that module-style code defines."""
 
 BODY = "<body>"
 """Name of the function that wraps body-style code. User code cannot refer to it."""
@@ -54,7 +52,7 @@ def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
     """
     try:
         tree = parse_python(source, _FILE)
-        if not _defines_handle(tree):
+        if handle_of(tree) is None:
             tree.body = [_function(tree.body)]
             ast.fix_missing_locations(tree)
         if marks_lookups:
@@ -69,11 +67,6 @@ def compile_code(source: str, *, marks_lookups: bool = False) -> CodeType:
         ) from None
     except ValueError as error:
         raise ExpressionError(f"{error}. Fix the Python code.") from None
-
-
-def _defines_handle(tree: ast.Module) -> bool:
-    functions = (ast.FunctionDef, ast.AsyncFunctionDef)
-    return any(isinstance(item, functions) and item.name == HANDLE for item in tree.body)
 
 
 _FILE = "<node>"
@@ -300,8 +293,24 @@ def load(source: str | CodeType, namespace: dict[str, Any], *, where: str) -> Fu
     return function
 
 
-def load_in_folder(source: str, namespace: dict[str, Any], ctx: Context, *, where: str) -> Function:
-    """Like `load`, but relative paths and imports start at the flow's folder.
+def load_table_function(
+    source: str | CodeType, namespace: dict[str, Any], *, where: str
+) -> Callable[..., Any]:
+    """Like `load`, but return ``handle`` itself, which takes a table and keyword arguments."""
+    load(source, namespace, where=where)
+    function: Callable[..., Any] = namespace[HANDLE]
+    return function
+
+
+def load_in_folder(
+    source: str,
+    namespace: dict[str, Any],
+    ctx: Context,
+    *,
+    where: str,
+    loader: Callable[..., Callable[..., Any]] = load,
+) -> Callable[..., Any]:
+    """Call ``loader`` so that relative paths and imports start at the flow's folder.
 
     Raises:
         ExpressionError: See `load`.
@@ -310,9 +319,9 @@ def load_in_folder(source: str, namespace: dict[str, Any], ctx: Context, *, wher
     own = folder if folder is NO_FOLDER else folder.for_code(python_paths(source).paths)
     namespace |= folder.python_names()
     if own is folder:  # the run is in it already
-        return load(source, namespace, where=where)
+        return loader(source, namespace, where=where)
     with own.entered():
-        return own.wrap(load(source, namespace, where=where))
+        return own.wrap(loader(source, namespace, where=where))
 
 
 def mentions_files(source: str) -> bool:
@@ -346,7 +355,11 @@ def receiver(function: Function, ctx: Context) -> Receive:
 
         async def receive_later(msg: Message) -> None:
             msgid = msg.get("_msgid")
-            result = await function(msg)
+            try:
+                result = await function(msg)
+            except (AttributeError, KeyError) as error:
+                raise_if_table_was_expected(error, msg)
+                raise
             route(msgid, result)
 
         return receive_later
@@ -357,7 +370,11 @@ def receiver(function: Function, ctx: Context) -> Receive:
         send: Send = send,
         route: Callable[[Any, Any], None] = route,
     ) -> None:
-        result = function(msg)
+        try:
+            result = function(msg)
+        except (AttributeError, KeyError) as error:
+            raise_if_table_was_expected(error, msg)
+            raise
         if result is msg:
             send(msg)
         elif result is not None:

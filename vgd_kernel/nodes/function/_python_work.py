@@ -6,22 +6,63 @@ import asyncio
 import dis
 import threading
 from collections.abc import Callable, Iterator
+from concurrent.futures import Future, wait
 from dataclasses import dataclass
 from functools import lru_cache
 from types import CodeType
 from typing import Any
 
-from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model import Context, Message, Receive, RunIn
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import clone_value
+from vgd_kernel.model.python.table_functions import checked_table, raise_if_table_was_expected
 from vgd_kernel.model.runtime.folders import current
-from vgd_kernel.nodes.function._python_code import Function, compile_code, load
+from vgd_kernel.nodes.function._python_code import (
+    PythonEnvironment,
+    compile_code,
+    load,
+    load_table_function,
+)
 from vgd_kernel.nodes.function._python_display import Display
 
 LOOP_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state"})
-"""Names that are available only on the event loop, because they are not thread-safe."""
+"""Names that are available only on the event loop, because they are not thread-safe.
+
+A thread has its own ``env``; see `ThreadEnvironment`.
+"""
 
 _CO_COROUTINE = 0x80
 
 _loading = threading.Lock()
+
+
+class ThreadEnvironment:
+    """The ``env`` object of code in a thread. It asks the event loop, which evaluates variables."""
+
+    def __init__(self, ctx: Context) -> None:
+        self._environment = PythonEnvironment(ctx)
+        self._loop = asyncio.get_running_loop()
+        self._loop_thread = threading.get_ident()
+
+    def get(self, name: str, default: Any = None) -> Any:
+        """Return a variable's value, or the default if it is not defined."""
+        if threading.get_ident() == self._loop_thread:  # the loop iterates a returned generator
+            return self._environment.get(name, default)
+        answer: Future[Any] = Future()
+
+        def look_up() -> None:
+            try:
+                answer.set_result(self._environment.get(name, default))
+            except Exception as error:  # noqa: BLE001 - raised again in the thread
+                answer.set_exception(error)
+
+        self._loop.call_soon_threadsafe(look_up)
+        while not wait([answer], timeout=1).done:
+            if not self._loop.is_running():  # or this thread would keep the process alive
+                raise FlowError(f'env("{name}") is not available because the flow has stopped.')
+        return answer.result()
+
+    __call__ = get
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,24 +80,65 @@ class PythonWork:
     start: str
     display: Display | None = None
 
+    def own_names(self) -> dict[str, Any]:
+        """Return the globals that the code gets from its node."""
+        return {"display": self.display} if self.display else {}
+
     def __call__(self, msg: Message) -> Any:
         """Return what the code returns for a message; it is loaded once per process."""
-        return self._function()(msg)
+        function = _function(self, load)
+        try:
+            return function(msg)
+        except (AttributeError, KeyError) as error:
+            raise_if_table_was_expected(error, msg)
+            raise
 
     def load(self, msg: Message) -> None:
         """Run only the module code, in the thread or process that gets this call."""
-        self._function()
+        _function(self, load)
 
-    def _function(self) -> Function:
-        with _loading:  # two first messages must not load a model twice
-            return _loaded(self)
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class ThreadWork(PythonWork):
+    """Work that stays in this process, so it also has ``env``.
+
+    `PythonWork` cannot gain a field, because it is pickled between different releases.
+    """
+
+    env: ThreadEnvironment
+
+    def own_names(self) -> dict[str, Any]:
+        return {"display": self.display, "env": self.env}
+
+
+@dataclass(frozen=True, slots=True)
+class TableWork:
+    """Like `PythonWork`, for code whose ``handle`` takes and returns a table."""
+
+    code: PythonWork
+
+    def __call__(self, request: Message) -> Any:
+        """Return the result for the ``table`` and the keyword ``arguments`` of a request."""
+        function = _function(self.code, load_table_function)
+        return checked_table(function(request["table"], **clone_value(request["arguments"])))
+
+    def load(self, request: Message) -> None:
+        """Run only the module code, in the thread or process that gets this call."""
+        _function(self.code, load_table_function)
+
+
+_Loader = Callable[..., Callable[..., Any]]
+
+
+def _function(work: PythonWork, loader: _Loader) -> Callable[..., Any]:
+    with _loading:  # two first messages must not load a model twice
+        return _loaded(work, loader)
 
 
 @lru_cache(64)
-def _loaded(work: PythonWork) -> Function:
+def _loaded(work: PythonWork, loader: _Loader) -> Callable[..., Any]:
     names = {"__name__": f"node_{work.start}"} | current.folder.python_names()
-    own = {"display": work.display} if work.display else {}
-    return load(work.source, names | own, where=work.where)
+    return loader(work.source, names | work.own_names(), where=work.where)
 
 
 def loading_first(
@@ -98,8 +180,8 @@ def loading_first(
     return handle
 
 
-def bound_to_loop(source: str) -> str:
-    """Return ``await`` or the name that ties code to the event loop, or an empty string.
+def bound_to_loop(source: str, run_in: RunIn = "process") -> str:
+    """Return ``await`` or the name that keeps code from running in a place, or an empty string.
 
     Raises:
         ExpressionError: A syntax error.
@@ -110,7 +192,8 @@ def bound_to_loop(source: str) -> str:
     steps = [step for code in codes for step in dis.get_instructions(code)]
     own = {step.argval for step in steps if step.opname in ("STORE_NAME", "STORE_GLOBAL")}
     read = (step.argval for step in steps if step.opname in ("LOAD_NAME", "LOAD_GLOBAL"))
-    return next((str(name) for name in read if name in LOOP_NAMES - own), "")
+    unavailable = LOOP_NAMES - {"env"} if run_in == "thread" else LOOP_NAMES
+    return next((str(name) for name in read if name in unavailable - own), "")
 
 
 def _codes(code: CodeType) -> Iterator[CodeType]:

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
 from typing import Literal, Self
 
-from pydantic import Field, ValidationInfo, field_validator, model_validator
+from pydantic import Field, model_validator
 
 from vgd_kernel.model import (
     Context,
-    Node,
     NodeSpec,
     OutputsFrom,
     Receive,
@@ -18,27 +16,22 @@ from vgd_kernel.model import (
     run_in_field,
 )
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.fields import field, tolerant
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import installation_of
-from vgd_kernel.model.runtime.folders import Input, folder_of
-from vgd_kernel.model.security.confinement import policy_of, sandbox_field
-from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.model.fields import field
+from vgd_kernel.model.python.table_functions import TableFunctions, takes_table
+from vgd_kernel.model.security.confinement import sandbox_field
 from vgd_kernel.nodes.function._python_code import (
-    compile_code,
     is_body,
     load_in_folder,
-    mentions_files,
     names,
     receiver,
     router,
     start_confined,
 )
-from vgd_kernel.nodes.function._python_display import display_from_threads
-from vgd_kernel.nodes.function._python_work import PythonWork, bound_to_loop, loading_first
+from vgd_kernel.nodes.function._python_node import PythonCodeNode, file_name_of
+from vgd_kernel.nodes.function._python_work import bound_to_loop
 
 
-class Python(Node):
+class Python(PythonCodeNode):
     """Runs Python code on every message.
 
     Write either the body of a function that receives `msg` and returns the message to send, or a
@@ -48,6 +41,9 @@ class Python(Node):
     **Returns**: `msg` or a new dict; `None` sends nothing; with several outputs, a list or tuple
     with one item per output (a message, a list of messages, or `None`). To send several messages to
     one output, return `[[first, second]]`.
+
+    **Tables**: `def handle(df: pd.DataFrame)` receives the table in `payload` and returns a table,
+    as in the *pipe* node. Code that names `"payload"` always receives the message.
 
     **Available objects**: `node` (`send`, `error`, `warn`, `log`, `status`, `done`, `after`,
     `every`, `display`, `on("close", …)`), `context`, `flow`, `global_` (`get`, `set`, `keys`),
@@ -66,8 +62,8 @@ class Python(Node):
 
     **Run in**: long-running code blocks the entire flow. Run it in a thread, in a separate process
     (to use several cores) or on the Dask cluster, where it can return futures and Dask collections.
-    In these modes the code can access only `msg` (and `display` in a thread), and cannot use
-    `await`.
+    In these modes the code can access only `msg` (and `env` and `display` in a thread), and cannot
+    use `await`.
 
     **Sandbox**: sandboxed code always runs in its own process, regardless of **Run in**. It can
     access only the allowed files and has no network access. See the *sandbox* node for details.
@@ -89,23 +85,17 @@ class Python(Node):
     run_in: RunIn = run_in_field()
     sandbox: str = sandbox_field()
 
-    @field_validator("code")
-    @classmethod
-    def _check_code(cls, value: str, info: ValidationInfo) -> str:
-        if tolerant(info):  # falling back to the default code would hide the error
-            return value
-        try:
-            compile_code(value)
-        except ExpressionError as error:
-            raise ValueError(str(error)) from None
-        return value
-
     @model_validator(mode="after")
     def _check_names(self) -> Self:
         try:
-            bound = self.run_in != "loop" and bound_to_loop(self.code)
+            bound = self.run_in != "loop" and bound_to_loop(self.code, self.run_in)
         except ExpressionError:  # a syntax error, which `start` reports
             return self
+        if bound == "env":
+            raise ValueError(
+                f"run_in: {self.run_in!r} is not supported because the code uses env, which is not "
+                'available in other processes. Set "Run in" to "Thread", or split the code.'
+            )
         if bound:
             raise ValueError(
                 f"run_in: {self.run_in!r} is not supported because the code uses {bound}, which "
@@ -122,17 +112,9 @@ class Python(Node):
         """Return whether the code may repeat, or wait for events in a background task."""
         return "node.every(" in self.code or "node.spawn(" in self.code
 
-    def input_files(self) -> Iterable[Input]:
-        """Return the files and modules that the code names."""
-        return python_paths(self.code).inputs
-
-    def uses_folder(self) -> bool:
-        """Return True: code may open files."""
-        return True
-
     def runs_file_code(self) -> bool:
         """Return whether the code mentions files and shares its process with other flows."""
-        return self.run_in != "process" and mentions_files(self.code)
+        return self.run_in != "process" and super().runs_file_code()
 
     def starts_late(self) -> bool:
         """Return whether it does nothing before the first message."""
@@ -143,37 +125,25 @@ class Python(Node):
         return "stream" if "send" in self.code or "yield" in self.code else "result"
 
     def start(self, ctx: Context) -> Receive:
-        if (policy := policy_of(ctx, self.sandbox)).confined or installation_of(ctx):
-            if self.run_in == "dask" and not policy.confined:
-                raise ExpressionError(
-                    'Dask tasks cannot use the flow\'s Python environment. Set "Run in" to '
-                    '"Separate process".'
-                )
+        if self.outputs == 1 and takes_table(self.code):
+            return self._start_table_step(ctx)
+        if (policy := self._worker_policy(ctx, self.run_in)) is not None:
             with field(ctx, "code"):
                 return start_confined(ctx, policy, self.code)
-        where = ctx.name and f"<node {ctx.name}>"
         if self.run_in != "loop":
-            with field(ctx, "code"):
-                compile_code(self.code)
-            heavy = ctx.service(HeavyWork)  # type: ignore[type-abstract]  # asked for by protocol
-            display = display_from_threads(ctx) if self.run_in == "thread" else None
-            work, route = PythonWork(self.code, where, ctx.new_id(), display), router(ctx)
-            folder, mentioned = folder_of(ctx.service), python_paths(self.code)
-            folder.track_modules(mentioned.modules)
-            with folder.for_code(mentioned.paths).entered():
-                receive = heavy.handler(
-                    ctx,
-                    self.run_in,
-                    work,
-                    take=lambda msg: msg,
-                    send=lambda msg, result: route(msg.get("_msgid"), result),
-                )
-                if is_body(self.code) or self.run_in == "dask":  # a cluster may come up later
-                    return receive
-                load = heavy.handler(
-                    ctx, self.run_in, work.load, take=lambda msg: msg, send=lambda *_: None
-                )
-            return loading_first(ctx, load, receive)
+            work, route = self._work(ctx, self.run_in), router(ctx)
+            return self._off_loop_handler(
+                ctx, self.run_in, work, lambda msg, result: route(msg.get("_msgid"), result)
+            )
         with field(ctx, "code"):
-            function = load_in_folder(self.code, names(ctx), ctx, where=where)
+            function = load_in_folder(self.code, names(ctx), ctx, where=file_name_of(ctx))
         return receiver(function, ctx)
+
+    def _start_table_step(self, ctx: Context) -> Receive:
+        """Run a function of a DataFrame as *pipe* does: in a thread, unless it needs the loop."""
+        run_in = self.run_in
+        with field(ctx, "code"):
+            if run_in == "loop" and not bound_to_loop(self.code, "thread"):
+                run_in = "thread"
+        steps = ctx.service(TableFunctions)  # type: ignore[type-abstract]  # asked for by protocol
+        return steps.handler(ctx, self._table_call(ctx, run_in, {}))

@@ -224,6 +224,10 @@ class ConfinedNode(Supervisor, Pipeline):
         self.flush()
         await promise.result()
 
+    async def call_with_table(self, arguments: Mapping[str, Any], table: Any) -> Any:
+        """Return the result of ``handle(table, **arguments)`` in the worker."""
+        return await self._request("table", table=table, arguments=dict(arguments)).result()
+
     def _load(self) -> None:
         async def keep_busy() -> None:
             await self._loaded.wait()

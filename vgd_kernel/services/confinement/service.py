@@ -3,6 +3,7 @@
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 from weakref import WeakValueDictionary
@@ -10,6 +11,7 @@ from weakref import WeakValueDictionary
 from vgd_kernel.model import Context, Receive
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.python.environment import installation_of
+from vgd_kernel.model.python.table_functions import TableCall
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.confinement import NodeCode, Policy
 from vgd_kernel.services.confinement.confined_node import (
@@ -73,6 +75,16 @@ class ForkedSandboxes:
 
     def handler(self, ctx: Context, policy: Policy, code: NodeCode) -> Receive:
         has_tables = any(name in code.source or name in code.on_start for name in TABLES)
+        return self._node(ctx, policy, code, has_tables=has_tables)
+
+    def table_call(
+        self, ctx: Context, policy: Policy, code: NodeCode, arguments: Mapping[str, Any]
+    ) -> TableCall:
+        return partial(self._node(ctx, policy, code, has_tables=True).call_with_table, arguments)
+
+    def _node(
+        self, ctx: Context, policy: Policy, code: NodeCode, *, has_tables: bool
+    ) -> ConfinedNode:
         visible = policy.visible(self._variables)
         hidden = {name: value for name, value in self._variables.items() if name not in visible}
         turns = self._turns.setdefault(platform(ctx).run_id, ContextLock())

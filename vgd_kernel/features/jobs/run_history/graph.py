@@ -8,6 +8,7 @@ import json
 import re
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import suppress
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -15,16 +16,17 @@ from vgd_kernel.features.jobs.running.cache import files_in_key
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, expand
 from vgd_kernel.model.document.pins import without_pin
+from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
 from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.runtime.repetition import only_computes
 from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.system.live_files import is_side_file, write_ahead_log
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
-_RUNS_CODE = frozenset({"function", "python", "link call"})
 _MAX_FILES = 200
 
 
@@ -97,21 +99,37 @@ class Graph:
 
     def knows_senders(self, id: str) -> bool:
         """Return whether a node needs to know the sender of each message."""
-        return bool(getattr(self.kind(id), "knows_senders", False))
+        return bool(getattr(self.kind(id), "knows_senders", False)) or self.waits(id)
+
+    def waits(self, id: str) -> bool:
+        """Return whether a node waits for all its branches, by its setting or by its type."""
+        if id not in self.nodes:
+            return False
+        if stored_step_settings(self.nodes[id]).get("wait"):
+            return True
+        config = self.config(id)
+        if config is None or not config.ignores_message():
+            return False
+        return self._is_batch or (config.waits_after_steps and self.has_step(self.upstream([id])))
+
+    @cached_property
+    def _is_batch(self) -> bool:
+        configs = filter(None, map(self.config, self.nodes))
+        return not any(config.listens_or_repeats() for config in configs)
 
     def combines(self, id: str) -> bool:
         """Return whether a node waits for several messages to make one result."""
         kind = self.kind(id)
+        senders = [sender for sender, _ in self.incoming.get(id, ())]
+        if self.waits(id) and (len(senders) > 1 or any(map(self._merges, senders))):
+            return True
         if kind is None:
             return False
         if kind.spec.category == "sequence":
             return kind.spec.type != "split"
         if "collector" in kind.spec.roles:
             return self.nodes[id].get("mode") == "collect"
-        is_reader = kind.spec.type == "read table"  # see `BranchJoiner`
-        if is_reader and not (self.nodes[id].get("path") and self.has_step(self.upstream([id]))):
-            return False
-        if (kind.spec.step or is_reader) and len(self.incoming[id]) == 1:
+        if kind.spec.step and len(self.incoming[id]) == 1:
             return self._merges(self.incoming[id][0][0])
         return (kind.spec.step or self.knows_senders(id)) and len(self.incoming[id]) > 1
 
@@ -152,10 +170,7 @@ class Graph:
         kind = self.kind(id)
         if kind is None:
             return str(self.nodes[id]["type"]).startswith(SUBFLOW_PREFIX)
-        spec = kind.spec
-        runs_code = spec.type in _RUNS_CODE or spec.category in ("ai", "agents", "network")
-        is_builtin = kind.__module__.startswith(BUILTIN_MODULES)
-        return is_builtin and spec.reaches == "nothing" and not runs_code
+        return only_computes(kind)
 
     def is_repeatable(self, id: str) -> bool:
         """Return whether a node can run twice without harm: it is pure, or says so."""

@@ -78,6 +78,11 @@ def table_payload(msg: Mapping[str, Any]) -> Any:
     return value
 
 
+def is_blank(frame: pd.DataFrame | None) -> bool:
+    """Return whether a table has neither rows nor columns, as one made of an empty list."""
+    return frame is not None and frame.shape == (0, 0)
+
+
 def to_frame(value: Any) -> pd.DataFrame:
     """Return a table made of a list of rows, a dict of columns, one row, or CSV text.
 

@@ -265,6 +265,10 @@ class Jobs:
         inner.load()
         return None
 
+    def _on_table(self, table: Any, arguments: dict[str, Any]) -> Any:
+        assert self._node is not None, "the first job loads the code"
+        return self._node.call_with_table(table, arguments)
+
     def _on_timer(self, number: int) -> Any:
         assert self._node is not None, "the code has set the timer"
         return self._node.fire(number)

@@ -20,6 +20,7 @@ from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.message import IMMUTABLE
 from vgd_kernel.model.python.results import is_message_list
+from vgd_kernel.model.python.table_functions import HANDLE, checked_table
 from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.nodes.function._python_code import load, names, receiver
 from vgd_kernel.services.confinement.frames import SEND
@@ -167,6 +168,7 @@ class InnerNode:
         self.now = time.monotonic
         self.receive: Receive
         self._link, self._describe, self._code = link, describe, code
+        self._namespace: dict[str, Any] = {}
         self._stores = Stores(link)
         self._state_sent = b""
         self._numbers = count(1)
@@ -183,11 +185,21 @@ class InnerNode:
         namespace, (compiled, on_start, on_stop) = names(ctx), self._code
         code = marshal.loads(compiled)  # noqa: S302 - it comes from the platform
         self.receive = receiver(load(code, namespace, where=where), ctx)
+        self._namespace = namespace
         if on_start:
             load(on_start, dict(namespace), where=where and f"{where} start")({})
         if on_stop:
             end = load(on_stop, dict(namespace), where=where and f"{where} stop")
             self._closers.append(partial(end, {}))
+
+    def call_with_table(self, table: Any, arguments: dict[str, Any]) -> Any:
+        """Return the table that ``handle`` returns, or an awaitable of it."""
+        result = self._namespace[HANDLE](table, **arguments)
+
+        async def later() -> Any:
+            return checked_table(await result)
+
+        return later() if inspect.isawaitable(result) else checked_table(result)
 
     def settle(self) -> None:
         """Flush output, and send in-place changes of state and contexts to the platform."""
