@@ -9,7 +9,7 @@ from atomic_patterns import ADVICE, MAY_BE_ATOMIC, is_atomic, violations
 
 from vgd_kernel.model.js.regex import compile_regex
 from vgd_kernel.model.python.patterns import compile_pattern
-from vgd_kernel.services.network.routes import compile_path
+from vgd_kernel.services.network.routes import compile_route
 
 ROOT = Path(__file__).parents[2]
 RAW_STRING = re.compile(rb"""\b(?:r[bf]?|[bf]r)["']""")
@@ -95,4 +95,4 @@ def test_plus_signs_that_are_text_need_no_other_library():
 
 def test_javascript_patterns_and_routes_are_compiled_as_a_users_patterns():
     assert compile_regex("(?:ab?c)*+").match("aca")[0] == "ac"
-    assert compile_path("/:id([0-9]++)")("/12") == {"id": "12"}
+    assert compile_route("/:id([0-9]++)")("/12") == {"id": "12"}

@@ -192,7 +192,7 @@ Term = Callable[[Message], Any]
 """Returns a finite float, a string without half emoji, bytes, a boolean, None or ``UNDEFINED``."""
 
 _FORMULA_TOKEN = re.compile(
-    r"""[A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*(?![\w"']|\.[A-Za-z_])|(?:0|[1-9]\d{0,20})(?:\.\d+)?"""
+    r"""[A-Za-z_]\w*\b(?:\.[A-Za-z_]\w*\b)*(?!["']|\.[A-Za-z_])|(?:0|[1-9]\d{0,20})(?:\.\d+)?"""
     r"""|"[^"\\]*"|'[^'\\]*'|[!<>]=|[^ \t\r\n]""",
     re.ASCII,
 )
