@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import re
 import sys
 from functools import cache
@@ -14,6 +15,7 @@ from fallbacks import use_posted_v8, use_reference_jsonata
 
 from vgd_kernel.testing.nodered import load_cases, steady_loop
 from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
+from vgd_kernel.testing.nodered.player import searchable_path
 from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
 
 CASES = Path(__file__).parent / "cases"
@@ -111,6 +113,16 @@ def test_a_case_of_a_type_that_is_not_built_is_not_run_when_asked(
     assert main([str(tmp_path), "--types-built-only"]) == 0
     assert "type not-built is not implemented" in capsys.readouterr().out
     assert main([str(tmp_path)]) == 1
+
+
+def test_the_path_of_a_case_has_only_folders_that_the_user_may_search(tmp_path: Path) -> None:
+    locked = tmp_path / "locked"
+    locked.mkdir(mode=0)
+    folders = [str(tmp_path), str(locked), str(locked / "bin")]
+    expected = folders if os.access(locked, os.X_OK) else folders[:1]  # root may search all
+    path = searchable_path({"PATH": os.pathsep.join(folders)})
+    locked.rmdir()
+    assert path.split(os.pathsep) == expected
 
 
 def test_on_a_busy_machine_what_is_due_earlier_has_its_consequences_first() -> None:

@@ -60,11 +60,29 @@ _ID_PARENTS = frozenset({"parts", "_session", "_linkSource"})
 _OPEN = frozenset({"req", "res"})
 
 
+def searchable_path(environment: Mapping[str, str]) -> str:
+    """Return ``PATH`` without the folders that this user may not search.
+
+    With such a folder, a missing command fails with ``EACCES`` instead of the recorded ``ENOENT``.
+    """
+    folders = []
+    for folder in os.get_exec_path(environment):
+        try:
+            Path(folder, "no-such-command").stat()
+        except PermissionError:
+            continue
+        except OSError:
+            pass  # this is how a search fails in an ordinary folder
+        folders.append(folder)
+    return os.pathsep.join(folders)
+
+
 class Player:
     """Runs one case whose placeholders have been filled in."""
 
     def __init__(self, case: Case, registry: Registry, folder: Path, http_port: str) -> None:
         self._case = case
+        self._variables = {"PATH": searchable_path(whole_environment()), **case.get("env", {})}
         self._http_port = http_port
         settings = NetworkSettings(
             http_port=int(http_port),
@@ -88,7 +106,7 @@ class Player:
     async def play(self) -> None:
         """Deploy the flow, run the steps on schedule, wait, and collect the results."""
         case = self._case
-        os.environ.update(case.get("env", {}))  # commands see it
+        os.environ.update(self._variables)  # commands see them
         for file in case.get("files", []):
             self._write(file)
         await self._deploy(case["flow"], "full")
@@ -139,7 +157,7 @@ class Player:
         return RunOptions(
             name=self._case["name"],
             services=self._services,
-            environment=PROCESS | self._case.get("env", {}),
+            environment=PROCESS | self._variables,
             global_context=GLOBALS,
             observer=self._observe,
         )
