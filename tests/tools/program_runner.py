@@ -148,7 +148,7 @@ def _run_program(name, source, folder):
     with contextlib.chdir(folder), contextlib.redirect_stdout(io.StringIO()) as output:
         try:
             exec(compile(code, script, "exec"), vars(module))
-        except (Exception, SystemExit) as error:
+        except (Exception, SystemExit) as error:  # noqa: BLE001 - it is part of the result
             traceback.print_exc()
             print(f"raised {type(error).__name__}")
         for file in sorted(Path("out").rglob("[!.]*.*")):
