@@ -124,14 +124,18 @@ class Run:
         self.options = options
         self._folder = FolderUse(options.folder, self._warn)
         self.document, self.registry = document, registry
-        self._has_started = self._has_started_steps = False
+        self._has_started = False
         self.on_deployed: list[Callable[[FlowDocument], None]] = []
         self.on_halt: list[Callable[[], None]] = []
         self._stopping = self._has_run = False
         self._facts_at_halt: RunFacts | None = None
         self._stopped = asyncio.Event()
-        self._watch = Watch(options.node_time_limit_s, max_entries=2 * options.max_queued)
+        time_limit_s = options.node_time_limit_s
+        if not options.limits_batches and not plan.listeners():
+            time_limit_s = None
+        self._watch = Watch(time_limit_s, max_entries=2 * options.max_queued)
         self._starter = Starter(self._watch, options.max_queued)
+        self._starter.on_canceled = self.halt
         ids = new_ids(rng)
         self._new_id = ids.__next__
         self._make_queue(
@@ -194,6 +198,7 @@ class Run:
         return RunComponents(
             run_id=self.id,
             run_name=options.name,
+            has_time_limit=self._watch.limit_s is not None,
             plan=plan,
             readers=Readers(plan.nodes),
             order=OrderAnalysis(plan.nodes),
@@ -442,6 +447,10 @@ class Run:
             )
         return node
 
+    def require_node(self, node_id: str) -> None:
+        """Raise `UnknownNodeError` unless a node runs here. Any thread may ask."""
+        self._node(node_id)
+
     def send(self, node_id: str, msg: Message) -> None:
         """Hand a message to a node's input; ``{}`` presses an inject node.
 
@@ -495,13 +504,7 @@ class Run:
 
     def first_steps(self) -> list[str]:
         """Return the IDs of the steps to which no wire leads; see `Node.can_be_first_step`."""
-        plan = self._components.plan
-        steps = [id for id, n in plan.nodes.items() if n.config and n.config.can_be_first_step()]
-        if not steps:
-            return []
-        wired = {target for entry in plan.flow.nodes.values() for _, target in wires_of(entry)}
-        wired.update(id for graph in plan.flow.graphs.values() for id in graph.edges)
-        return [id for id in steps if id not in wired]
+        return list(self._components.plan.first_steps)
 
     def start_first_steps(
         self, msg: Message | None = None, *, only: Collection[str] | None = None
@@ -512,12 +515,42 @@ class Run:
             msg: The message to copy, which is empty by default.
             only: Limits the steps to those with these IDs.
         """
-        if not self._has_started_steps:
-            self._has_started_steps = True
+        if not self._components.has_started_steps:
+            self._components.has_started_steps = True
             first = {"_msgid": self.id[:16], **(msg or {})}
             for id in self.first_steps():
                 if only is None or id in only:
                     self.inject(id, clone(first))
+
+    def start_batch(
+        self, msgid: str = "", payload: Any = None, *, only: Collection[str] | None = None
+    ) -> None:
+        """Start what a job starts: the first steps, and the inject nodes that wait for a click.
+
+        All get the same message ID, so that later steps can join their branches.
+
+        Args:
+            payload: Replaces their payloads. It also goes to the other nodes with a button that
+                nothing else would start.
+            only: Limits the nodes to those with these IDs.
+        """
+        first: Message = {"_msgid": msgid or self.id[:16]}
+        if payload is not None:
+            first["payload"] = payload
+        wired = {target for entry in self.document for _, target in wires_of(entry)}
+        first_steps = self.first_steps()
+        for entry in self.document:
+            plan = self.plan_of(entry["id"])
+            if plan is None or plan.config is None or plan.id in first_steps:
+                continue
+            if plan.type == "inject":
+                is_pressed = not entry.get("once")
+            else:
+                is_idle = plan.id not in wired and plan.config.fires_on() == "input"
+                is_pressed = "payload" in first and is_idle and plan.config.spec.button == "press"
+            if is_pressed and (only is None or plan.id in only):
+                self.inject(plan.id, dict(first))
+        self.start_first_steps(first, only=only)
 
     def uncount(self, node_id: str) -> None:
         """Decrement a node's received count for a message that a hook blocked.
@@ -572,7 +605,17 @@ class Run:
     @property
     def is_batch(self) -> bool:
         """Whether no node listens or repeats, so that the run ends when it is idle."""
-        return not diagnosis.listeners(self._components)
+        return not self._components.plan.listeners()
+
+    @property
+    def has_time_limit(self) -> bool:
+        """Whether the watchdog interrupts a node that does not return."""
+        return self._components.has_time_limit
+
+    @property
+    def is_in_handler(self) -> bool:
+        """Whether a node's synchronous code occupies the event loop now. Any thread may ask."""
+        return bool(self._watch.running)
 
     @property
     def is_idle(self) -> bool:
@@ -599,7 +642,7 @@ class Run:
         )
         return RunFacts(
             is_busy=is_busy,
-            is_listening=bool(diagnosis.listeners(components) - {fault.node for fault in faults}),
+            is_listening=bool(components.plan.listeners() - {fault.node for fault in faults}),
             has_run=self._has_run,
             has_startup_code=not self._has_run and diagnosis.has_startup_code(components),
             faults=faults,
@@ -759,6 +802,13 @@ class Run:
 
     # stopping
 
+    def cancel_step(self) -> None:
+        """Interrupt a step without a time limit that blocks the event loop; `stop` must follow.
+
+        Any thread and any signal handler may call it.
+        """
+        self._watch.cancel()
+
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
         self._facts_at_halt = self._facts_at_halt or self._facts()
@@ -822,6 +872,7 @@ class RunOptions:
         environment: The process environment that nodes see.
         global_context: The initial values of the global context.
         node_time_limit_s: Seconds after which a synchronous handler is interrupted; None: never.
+        limits_batches: False if the time limit applies only to a flow that listens or repeats.
         queue_limit: The queue limit of each flow (tab) that does not set its own.
         queue_policy: The policy for a flow over its limit; see
             `vgd_kernel.model.document.queue_limits`.
@@ -867,6 +918,7 @@ class RunOptions:
     prepare: Callable[[Run], None] | None = None
     on_stopped: Callable[[], Awaitable[None]] | None = None
     folder: RunFolder | None = None
+    limits_batches: bool = True
 
 
 async def start(

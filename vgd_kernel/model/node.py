@@ -280,6 +280,9 @@ class Node(BaseModel):
     matches_ids: ClassVar[bool] = False  # it recognizes the branches of a message by `_msgid`
     """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
 
+    waits_after_steps: ClassVar[bool] = False
+    """After workflow steps, `ignores_message` makes the node wait in streams too."""
+
     name: str = Field(default="", title="Name")
 
     @classmethod
@@ -400,6 +403,25 @@ class Node(BaseModel):
         program starts the flow to send its own messages.
         """
         return False
+
+    def ignores_message(self) -> bool:
+        """Return whether the node's work depends on nothing in its message. Defaults to False.
+
+        Its wires are then dependencies: in a batch, the engine runs it once, after all branches of
+        one event, and not at all if one of them has failed.
+        """
+        return False
+
+    def reads_from(self, msg: Message) -> bool:
+        """Return whether one message has data for a node that otherwise `ignores_message`.
+
+        The node handles such a message at once, as a node that does not wait would.
+        """
+        return False
+
+    def combines_inputs(self) -> bool:
+        """Return whether the node itself makes one result of the messages on its wires."""
+        return self.spec.step or "combines inputs" in self.spec.roles
 
     def fires_on(self) -> FiresOn:
         """Return the node's triggers, other than a message or a click on its button.

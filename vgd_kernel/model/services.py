@@ -6,7 +6,7 @@ variables that describe a job's run are also defined here.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Concatenate, Generic, Literal, Protocol, TypeVar, runtime_checkable
@@ -139,14 +139,6 @@ class NotebookRunner(Protocol):
         Raises:
             FlowError: The file is missing or not a notebook, or a cell raised an exception.
         """
-
-
-@runtime_checkable
-class BranchJoiner(Protocol):
-    """Makes a node that ignores its input wait for its branches, if it follows workflow steps."""
-
-    def __call__(self, ctx: Context, receive: Callable[[Message], Awaitable[None]]) -> Receive:
-        """Return a handler that calls ``receive`` once for all branches; see ``knows_senders``."""
 
 
 class JobStarter(Protocol):

@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache, partial
 from types import CellType
-from typing import Any
+from typing import Any, Protocol
 
 from vgd_kernel.engine.delivery.part_ids import PartIds
 from vgd_kernel.engine.planning.compile import NodePlan
@@ -29,6 +29,22 @@ def _knows_senders(cls: Any) -> bool:
     return bool(getattr(cls, "knows_senders", False))
 
 
+class Retrier(Protocol):
+    """Repeats the failed attempts of one node; see `vgd_kernel.engine.execution.retries`."""
+
+    def receiving(self, target: Target) -> Target:
+        """Return a target that remembers each message before the node handles it."""
+
+    def take_failure(self, error: str | BaseException, msg: Message | None) -> bool:
+        """Return whether an error leads to another attempt, and so must not be reported."""
+
+    def admit(self, msg: Message) -> bool:
+        """Return whether the node may send a message, which a failed attempt may not."""
+
+    def complete(self, msg: Message) -> bool:
+        """Note that the node has finished a message; return False if that attempt has failed."""
+
+
 class RunningNode:
     """A node of a run. It remains the same object, with the same inbox, across restarts.
 
@@ -40,6 +56,8 @@ class RunningNode:
         ports: Empty until the node is connected, which is deferred for a lazy start.
         sent_before: The counts of its earlier ports.
         fire: The inbox for its due timers.
+        resumed: The inbox for its messages that have waited, or are tried again.
+        retrier: Set if it has retries.
         samples: None until something has been measured.
         refuse: If set, takes the messages sent to the plan's dead ends.
         refresh: See `PlatformContext.refresh`.
@@ -48,8 +66,8 @@ class RunningNode:
 
     __slots__ = (
         "errors", "extra", "fire", "from_former_wires", "handler", "id", "inbox", "on_given",
-        "part_ids", "plan", "ports", "refresh", "refuse", "samples", "sent_before", "taps",
-        "target",
+        "part_ids", "plan", "ports", "refresh", "refuse", "resumed", "retrier", "samples",
+        "sent_before", "taps", "target",
     )  # fmt: skip
 
     def __init__(self, plan: NodePlan, inbox: Inbox) -> None:
@@ -64,6 +82,8 @@ class RunningNode:
         self.handler: Target | None = None
         self.target: Target | None = None
         self.fire: Inbox | None = None
+        self.resumed: Inbox | None = None
+        self.retrier: Retrier | None = None
         self.taps: tuple[Tap, ...] = ()
         self.samples: Samples | None = None
         self.part_ids: PartIds | None = None
@@ -131,8 +151,14 @@ class RunningNode:
 
     def inbox_for(self, sender: str) -> Inbox:
         """Return the end of a wire from a node to this one."""
+        is_signed = self.knows_senders or self.plan.may_wait
+        return SenderInbox(self.inbox, sender) if is_signed else self.inbox
+
+    @property
+    def knows_senders(self) -> bool:
+        """Whether its handler expects the ID of the sender in each message."""
         cls: Any = type(self.plan.config)
-        return SenderInbox(self.inbox, sender) if _knows_senders(cls) else self.inbox
+        return _knows_senders(cls)
 
     def receive(self, item: Any) -> None:
         """Handle a message synchronously, without a wire, like Node-RED's ``node.receive``."""

@@ -61,12 +61,6 @@ def _left_out_fault(
     return replace(fault, node=id, name=str(entry.get("name") or fault.name), cause=cause)
 
 
-def listeners(components: RunComponents) -> set[str]:
-    """Return the IDs of the nodes that listen or repeat."""
-    plans = components.plan.nodes.items()
-    return {id for id, plan in plans if plan.config and plan.config.listens_or_repeats()}
-
-
 def has_startup_code(components: RunComponents) -> bool:
     """Return whether a node has On Start code, which runs without a message."""
     plans = components.plan.nodes.values()
@@ -75,9 +69,10 @@ def has_startup_code(components: RunComponents) -> bool:
 
 def waiting(components: RunComponents) -> dict[str, str]:
     """Return a sentence for each node that still waits for an input, by ID."""
+    state = components.shared_state
     return {
         id: f'Node "{components.nodes[id].display_name}" still waits for {text}.'
-        for id, missing in components.shared_state.missing_inputs.items()
+        for id, missing in (*state.missing_inputs.items(), *state.held_inputs.items())
         if id in components.nodes and (text := missing())
     }
 

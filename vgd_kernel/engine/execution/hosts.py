@@ -289,6 +289,13 @@ class Hosts:
             await asyncio.sleep(0 if is_idle else _IDLE_POLL_S)
         return False
 
+    async def is_host_idle(self) -> bool:
+        """Return whether Node.js has no work; if it has, pause so that the caller can ask again."""
+        if self._host is None or await self._host.is_idle():
+            return True
+        await asyncio.sleep(_IDLE_POLL_S)
+        return False
+
     async def flush(self) -> None:
         """Receive the debug messages that the host has batched; they precede its answer."""
         if self._host is not None:
@@ -342,7 +349,9 @@ class Hosts:
         plan = self._components.plan
         if self._matching[0] is not plan:
             configs = (node.config for node in plan.nodes.values())
-            self._matching = plan, any(getattr(each, "matches_ids", False) for each in configs)
+            is_declared = any(getattr(each, "matches_ids", False) for each in configs)
+            has_waiting = any(node.settings.wait for node in plan.nodes.values())
+            self._matching = plan, is_declared or has_waiting
         return self._matching[1]
 
     def _interest(self, port: Port, wires: Iterable[str]) -> Interest:

@@ -28,13 +28,13 @@ from vgd_kernel.engine.execution.graph_steps import GraphSteps
 from vgd_kernel.engine.execution.run_components import Closer, RunComponents
 from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.engine.execution.shared_state import CooperationMixin, OpenQuestions, SharedRunState
+from vgd_kernel.engine.execution.upstream import is_working, upstream_of
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
-from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.distribution.placement import placement_of
-from vgd_kernel.model.document.wiring import in_input_order, wires_of
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.llm.questions import AnswerHandler, Question
 from vgd_kernel.model.llm.streaming import Pieces
@@ -82,6 +82,8 @@ class NodeContext(CooperationMixin):
             self.outputs = tuple(map(node.part_ids.sending, self.outputs, count()))
         if node.plan.builtin_type in ("batch", "delay", "sort", "trigger"):
             self.outputs = tuple(partial(self._send_current, send) for send in self.outputs)
+        if node.retrier is not None:
+            self.outputs = tuple(partial(self._send_admitted, send) for send in self.outputs)
         self.send: Send = self.outputs[0] if self.outputs else _drop
         self._emit: Emit | None = None
         self.now, self.time = components.clock.now, components.clock.time
@@ -91,6 +93,16 @@ class NodeContext(CooperationMixin):
         if self._node.refresh is not None:
             self._node.refresh((msg,))
         send(msg)
+
+    def _send_admitted(self, send: Send, msg: Message) -> None:
+        if self._node.retrier is None or self._node.retrier.admit(msg):
+            send(msg)
+
+    def _emit_admitted(self, emit: Emit, result: Any, *, clone_first: bool = False) -> None:
+        retrier = self._node.retrier
+        msg = result if isinstance(result, dict) else {}
+        if result is None or retrier is None or retrier.admit(msg):
+            emit(result, clone_first=clone_first)
 
     @property
     def refresh(self) -> Callable[[Iterable[Message]], None] | None:
@@ -107,6 +119,8 @@ class NodeContext(CooperationMixin):
             self._emit = make_emit(self._node.ports, self._components.new_id, self.error)
             if (part_ids := self._node.part_ids) is not None:
                 self._emit = part_ids.emitting(self._emit, lambda: [*map(bool, self.wire_counts)])
+            if self._node.retrier is not None:
+                self._emit = partial(self._emit_admitted, self._emit)
         return self._emit
 
     def send_all(self, msgs: Iterable[Message]) -> None:
@@ -116,6 +130,8 @@ class NodeContext(CooperationMixin):
             self._components.send_all(self._node, iter(msgs))
 
     def done(self, msg: Message) -> None:
+        if self._node.retrier is not None and not self._node.retrier.complete(msg):
+            return
         reports = self._components.reports
         if reports.completed is not None:
             reports.completed(self._node, msg, None)
@@ -161,6 +177,10 @@ class NodeContext(CooperationMixin):
         self._components.reports.publish(Displayed(self.id, bundle, self._components.clock.time()))
 
     @property
+    def has_time_limit(self) -> bool:
+        return self._components.has_time_limit
+
+    @property
     def run_id(self) -> str:
         return self._components.run_id
 
@@ -180,8 +200,10 @@ class NodeContext(CooperationMixin):
         completes = components.reports.routing.completes
         if components.hooks_need_payloads() or components.custody.is_on or self.id in completes:
             return False
+        if plan.settings.retries and any(plan.wires):
+            return False  # the table must fail during this node's attempt, if it does
         for node in (components.nodes.get(id) for port in plan.wires for id in port):
-            if node is None or node.id in completes:
+            if node is None or node.id in completes or node.plan.settings.wait:
                 return False
             takes_deferred = getattr(node.plan.config, "takes_deferred", None)
             if takes_deferred is None or not takes_deferred(self.id):
@@ -228,6 +250,8 @@ class NodeContext(CooperationMixin):
         ports, part_ids = self._node.ports, self._node.part_ids
         if part_ids is not None and self._components.custody.has_stable_ids:
             return None  # what it sends must be numbered
+        if self._node.retrier is not None:
+            return None  # a failed attempt must not send
         if not ports or len(ports[0].inboxes) != 1 or ports[0].is_observed:
             return None
         return ports[0].inboxes[0].target
@@ -523,41 +547,3 @@ def senders(nodes: Mapping[str, NodePlan], id: str) -> list[tuple[str, str]]:
     order = nodes[id].entry.get("order") if id in nodes else None
     ids = in_input_order(ids, {each: node.entry for each, node in nodes.items()}, order)
     return [(each, nodes[each].name) for each in ids]
-
-
-def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
-    """Return a node and all that lead to it. This scans all wires, so it suits slow nodes only."""
-    plans, entries, left_out = (
-        components.plan.nodes,
-        components.plan.flow.nodes,
-        diagnosis.left_out(components),
-    )
-    senders: dict[str, list[str]] = {}
-    for sender, entry in entries.items():
-        for target in dict.fromkeys(target for _, target in wires_of(entry)):
-            senders.setdefault(target, []).append(sender)
-    nodes: dict[str, UpstreamNode] = {}
-    pending = [id]
-    while pending:
-        if (id := pending.pop()) not in nodes:
-            config = plans[id].config if id in plans else None
-            enabled = sorted(s for s in senders.get(id, ()) if s in plans or s in left_out)
-            label = node_label(entries[id], type(config) if config and config.spec.step else None)
-            disabled = (node_label(entries[s], None) for s in {*senders.get(id, ())} - {*enabled})
-            nodes[id] = UpstreamNode(
-                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
-                tuple(wires_of(entries[id])),
-            )  # fmt: skip
-            pending += enabled
-    return nodes
-
-
-def is_working(components: RunComponents, ids: Collection[str]) -> bool:
-    """Return whether any message is queued or paused, or one of some nodes has a task or timer."""
-    nodes = {components.nodes[id] for id in ids if id in components.nodes}
-    return (
-        bool(components.queue.pending)
-        or components.holds_messages()
-        or not nodes.isdisjoint(components.activity.working_owners())
-        or components.timers.is_pending({node.fire for node in nodes if node.fire is not None})
-    )

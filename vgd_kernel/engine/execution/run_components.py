@@ -47,6 +47,7 @@ class RunComponents:
         send_all: Sends messages to a node's port 0, creating each lazily.
         fire: Returns the inbox for a node's due timers.
         lineage: Returns the origins of a message ID.
+        has_time_limit: False if a step may take as long as it needs.
         closers: The close handlers of nodes, in order of registration.
         run_closers: Close handlers that outlast deployments, and run when the run stops.
         custody: Tracks the messages whose sources expect an acknowledgement.
@@ -54,6 +55,7 @@ class RunComponents:
         stream_observers: The stream observer of each message, by message ID.
         hooks_need_payloads: Returns whether any hook may read payloads.
         holds_messages: Returns whether the debugger has paused any message.
+        has_started_steps: The first steps have got their message.
     """
 
     run_id: str
@@ -78,6 +80,7 @@ class RunComponents:
     queue: Scheduler
     lineage: Callable[[str], Sequence[Ancestor]]
     run_name: str = ""
+    has_time_limit: bool = True
     closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
@@ -86,3 +89,4 @@ class RunComponents:
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)
     hooks_need_payloads: Callable[[], bool] = bool
     holds_messages: Callable[[], bool] = bool
+    has_started_steps: bool = False

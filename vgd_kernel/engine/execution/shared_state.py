@@ -56,6 +56,8 @@ class SharedRunState:
         readiness: The health of the nodes that did start.
         questions: Each node's pending questions to users, by node ID.
         missing_inputs: The function that names the input that a node waits for, by node ID.
+        held_inputs: The same for the nodes whose messages the engine holds.
+        on_cancel: Called with the ID of each message whose work is canceled.
         persister: Persists the run's state; None if it is not persisted.
     """
 
@@ -66,6 +68,8 @@ class SharedRunState:
         self.readiness = Readiness()
         self.questions: dict[str, OpenQuestions] = {}
         self.missing_inputs: dict[str, Callable[[], str]] = {}
+        self.held_inputs: dict[str, Callable[[], str]] = {}
+        self.on_cancel: list[Callable[[str], None]] = []
         self.persister: Persister | None = None
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
@@ -118,6 +122,8 @@ class SharedRunState:
 
     def cancel(self, msgid: str) -> bool:
         """Cancel a message's `cancellable` blocks and questions; return whether it had any."""
+        for call in self.on_cancel:
+            call(msgid)
         was_asked = [node.cancel(msgid) for node in self.questions.values()]
         tasks = self._working.get(msgid, set())
         for task in tasks - self._canceled:

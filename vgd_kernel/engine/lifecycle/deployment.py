@@ -217,6 +217,10 @@ def _apply_plan(components: RunComponents, change: Change, scheduler: Scheduler)
     nodes, plan, rewired = components.nodes, change.plan, []
     gone = [id for id in change.stopped if id not in plan.nodes]
     wired_anew = {id for id in change.touched if _is_rewired(id, components.plan, plan)}
+    for id in change.stopped & plan.nodes.keys():
+        if nodes[id].plan.may_wait != plan.nodes[id].may_wait:  # its wires must name their sender
+            senders = (each for each in plan.senders.get(id, ()) if each in plan.nodes)
+            wired_anew.update(senders)
     for id in change.stopped:
         container = components.plan.flow.containers.get(nodes[id].plan.container)
         if not change.keeps_data:
@@ -228,7 +232,7 @@ def _apply_plan(components: RunComponents, change: Change, scheduler: Scheduler)
     before = dict(nodes) if gone else nodes
     for id in gone:
         del nodes[id]
-    for id in change.touched:
+    for id in dict.fromkeys((*change.touched, *wired_anew)):
         if id not in plan.nodes:
             continue
         planned, node = plan.nodes[id], nodes.get(id)

@@ -26,7 +26,9 @@ from vgd_kernel.engine.execution.handler_wrappers import (
 )
 from vgd_kernel.engine.execution.hosts import Hosts
 from vgd_kernel.engine.execution.node_context import NodeContext
+from vgd_kernel.engine.execution.retries import Retries
 from vgd_kernel.engine.execution.run_components import RunComponents
+from vgd_kernel.engine.execution.waiting import WaitingStep
 from vgd_kernel.engine.lifecycle.python_environment import check_outsider
 from vgd_kernel.engine.lifecycle.shutdown import close_some
 from vgd_kernel.engine.planning.compile import flow_policy
@@ -39,6 +41,7 @@ from vgd_kernel.engine.scheduling.timers import run_timer
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_error
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
+from vgd_kernel.model.document.step_settings import refused_setting
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -87,6 +90,7 @@ class Starter:
     def __init__(self, watch: Watch, max_queued: int) -> None:
         """Call `attach` before use."""
         self._watch = watch
+        self.on_canceled: Callable[[], None] = lambda: None
         self._max_queued = max_queued
         self._owners: dict[int, RunningNode] = {}
         self._former: dict[RunningNode, Target] = {}
@@ -95,6 +99,7 @@ class Starter:
         self.installation: Installation | None = None
         self.on_connected: list[Callable[[RunningNode], None]] = []
         self._fanning: set[RunningNode] = set()
+        self._waiting: dict[RunningNode, WaitingStep] = {}
         watch.may_last = self._always_returns
 
     def attach(
@@ -215,6 +220,7 @@ class Starter:
     def _begin(self, node: RunningNode) -> None:
         """Start a node; when it raises it is left out and reported."""
         try:
+            self._apply_settings(node)
             node.handler = self._handler(node)
             node.target = self._target(node)
             self._components.reports.readiness.observe_start(
@@ -226,6 +232,25 @@ class Starter:
             if not is_node_error(error):
                 raise
             self._leave_out(node, (_not_started(node, error),))
+
+    def _apply_settings(self, node: RunningNode) -> None:
+        """Prepare a node's waiting and retries, if it has them.
+
+        Raises:
+            NodeConfigError: Its messages do not come by the Python engine's wires.
+        """
+        plan, components = node.plan, self._components
+        if node.id in self.hosts.islands.hosted and (plan.settings.wait or plan.settings.retries):
+            key = "wait" if plan.settings.wait else "retries"
+            cause = "This node runs in Node-RED's runtime, where it can neither wait nor retry"
+            action = "Remove the setting. To wait, put it on a change node before this one."
+            raise NodeConfigError((refused_setting(plan.entry, key, cause, action),))
+        if plan.settings.retries or plan.may_wait:
+            node.resumed = resumed = self._scheduler.inbox()
+            if plan.settings.retries:
+                node.retrier = Retries(components, node, resumed)
+            if plan.may_wait:
+                self._waiting[node] = WaitingStep(components, node, resumed, self.hosts)
 
     def connect(self, node: RunningNode) -> None:
         if self._components.custody.is_available:
@@ -286,7 +311,16 @@ class Starter:
         receive = node.handler or ignore
         if node.id in self.hosts.islands.hosted and is_asynchronous(receive):
             return asynchronous(node, receive, self._components, None, defers_done=True)
-        return self._wrapped(node, receive)
+        target = self._wrapped(node, receive)
+        if node.resumed is None or target is ignore:
+            return target
+        if node.retrier is not None:
+            target = node.retrier.receiving(target)
+        resume = owned(target)
+        self._owners.pop(id(node.resumed.target), None)
+        self._owners[id(resume)] = node
+        node.resumed.bind(resume)
+        return self._waiting[node].receiving(target) if node in self._waiting else target
 
     def _python_target(self, node: RunningNode) -> Target:
         """Start the Python implementation of a core node that also runs in Node.js."""
@@ -304,7 +338,11 @@ class Starter:
             receive = in_turns(node, receive, self._components, self._max_queued)
         has_listener = node.id in self._components.reports.routing.completes
         done = None
-        if has_listener and not getattr(config, "defers_done", False) and node.type != STATUS_TYPE:
+        if (
+            (has_listener or node.retrier)
+            and not getattr(config, "defers_done", False)
+            and node.type != STATUS_TYPE
+        ):
             done = NodeContext(self._components, node).done
         if isinstance(receive, Pipeline):
             return pipelined(node, receive, self._components, done)
@@ -389,6 +427,8 @@ class Starter:
         for node in nodes:
             if getattr(node.plan.config, "drains", False):
                 self._drain(node)
+        for step in self._waiting.values():
+            step.interrupt([node.id for node in nodes])
         hearing = [node for node in nodes if _hears(node)]
         self._silence([node for node in nodes if not _hears(node)] if hearing else nodes)
         self._components.closers += [(node, partial(self._silence, (node,))) for node in hearing]
@@ -399,6 +439,8 @@ class Starter:
             node.disconnect(running)
             self._fanning.discard(node)
             node.handler = node.target = node.fire = node.part_ids = None
+            node.resumed = node.retrier = None
+            self._waiting.pop(node, None)
             self.left_out.pop(node.id, None)
 
     def _drain(self, node: RunningNode) -> None:
@@ -415,7 +457,7 @@ class Starter:
             ids = {node.id for node in nodes}
             queued = self._scheduler.waiting()
             custody.park_queued(p for p in queued if (node := self.owner(p[0])) and node.id in ids)
-        inboxes = [inbox for node in nodes for inbox in (node.inbox, node.fire) if inbox]
+        inboxes = [each for node in nodes for each in (node.inbox, node.fire, node.resumed) if each]
         targets = [inbox.release() for inbox in inboxes]
         targets += [self._former.pop(node) for node in nodes if node in self._former]
         for target in targets:
@@ -427,6 +469,9 @@ class Starter:
 
     def fail(self, target: Target, item: Any, error: BaseException) -> None:
         """Route the error of a target that was handling an item."""
+        if self._watch.is_canceled and isinstance(error, Interrupted):
+            self.on_canceled()
+            return
         node = self.owner(target)
         assert node is not None  # it was bound
         msg = item if isinstance(item, dict) else None

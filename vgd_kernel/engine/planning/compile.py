@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Container, Iterable, Mapping
 from dataclasses import dataclass, replace
+from functools import cached_property
 from typing import Any, cast
 
 import msgspec
@@ -21,8 +22,15 @@ from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.secrets import conceal_in_code
 from vgd_kernel.model.checks.validation import missing_target, unknown_type
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
+from vgd_kernel.model.document.first_steps import first_steps
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.queue_limits import check_limits
+from vgd_kernel.model.document.step_settings import (
+    NO_SETTINGS,
+    StepSettings,
+    step_problems,
+    step_settings,
+)
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -42,12 +50,16 @@ class NodePlan:
         wires: For each output port, the IDs of the connected nodes that are in the plan.
         dead_ends: Like ``wires``, for connected nodes that were left out because of an error; empty
             if there are none.
+        settings: Whether it was told to wait for its inputs, and to retry.
+        may_wait: The engine may hold its messages until all its branches have sent.
     """
 
     entry: Entry
     config: Node | None
     wires: tuple[tuple[str, ...], ...]
     dead_ends: tuple[tuple[str, ...], ...] = ()
+    settings: StepSettings = NO_SETTINGS
+    may_wait: bool = False
 
     @property
     def id(self) -> str:
@@ -83,7 +95,7 @@ class NodePlan:
         return str(self.entry.get("g") or "")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Plan:
     """A compiled flow document.
 
@@ -104,6 +116,32 @@ class Plan:
     findings: Mapping[str, tuple[Problem, ...]]
     document: FlowDocument
     has_guests: bool
+
+    @cached_property
+    def senders(self) -> Mapping[str, list[str]]:
+        """The IDs of the entries that are wired to each node, whether they run or not."""
+        senders: dict[str, list[str]] = {}
+        for sender, entry in self.flow.nodes.items():
+            for target in dict.fromkeys(target for _, target in wires_of(entry)):
+                senders.setdefault(target, []).append(sender)
+        return senders
+
+    @cached_property
+    def first_steps(self) -> tuple[str, ...]:
+        """The IDs of the unwired steps that begin a pipeline."""
+        configs = {id: node.config for id, node in self.nodes.items() if node.config is not None}
+        graph_steps = (id for graph in self.flow.graphs.values() for id in graph.edges)
+        return tuple(first_steps(self.flow.nodes, configs, graph_steps))
+
+    @cached_property
+    def is_batch(self) -> bool:
+        """Whether no node listens or repeats."""
+        return not self.listeners()
+
+    def listeners(self) -> set[str]:
+        """Return the IDs of the nodes that listen or repeat. A flow without any is a batch."""
+        plans = self.nodes.items()
+        return {id for id, plan in plans if plan.config and plan.config.listens_or_repeats()}
 
 
 def compile_flow(
@@ -262,10 +300,15 @@ def _configured(
 ) -> tuple[Entry, Node | None] | None:
     """Return an entry with variables substituted and its config; None after adding a problem."""
     if entry["type"].startswith(SUBFLOW_PREFIX) or entry["type"] == STATUS_TYPE:
-        return entry, None
+        refusals = step_problems(entry, None)
+        problems += refusals
+        return None if refusals else (entry, None)
     cls = registry.get(entry["type"])
     if cls is None:
         problems.append(unknown_type(entry, registry))
+        return None
+    if "vgd" in entry and (refusals := step_problems(entry, cls)):
+        problems += refusals
         return None
     substituted = cls._with_variables(
         environment.substituted(entry), lambda name: environment.get(entry, name)
@@ -293,9 +336,10 @@ def _planned(
     raw: Entry, entry: Entry, config: Node | None, running: Container[str], dropped: Collection[str]
 ) -> NodePlan:
     dead_ends = _wires(raw, config, dropped) if dropped else ()
-    return NodePlan(
-        entry, config, _wires(raw, config, running), dead_ends if any(dead_ends) else ()
-    )
+    settings = step_settings(raw) if "vgd" in raw else NO_SETTINGS
+    wires = _wires(raw, config, running)
+    may_wait = settings.wait or (config is not None and config.ignores_message())
+    return NodePlan(entry, config, wires, dead_ends if any(dead_ends) else (), settings, may_wait)
 
 
 def _wires(

@@ -410,6 +410,9 @@ def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
     kind, entry = node.builtin_type, node.entry
     if node.id in guarantees.in_python:
         return False
+    has_settings = node.settings.wait or node.settings.retries
+    if has_settings and (node.config is None or kind == "function" or kind in _SELF_CONTAINED):
+        return False  # only the Python engine waits and retries
     if kind not in _CORE:
         return node.type.startswith(SUBFLOW_PREFIX)
     if guarantees.has_virtual_time and (kind == "inject" or kind in HOLDING):

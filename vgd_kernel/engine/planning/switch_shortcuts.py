@@ -143,4 +143,6 @@ def _takes_turns(node: NodePlan) -> bool:
 def _is_plain(node: NodePlan) -> bool:
     """Return whether a node's output depends only on its message, without side effects."""
     config = node.config
+    if node.settings.wait or node.settings.retries:
+        return False  # it may send later
     return config is not None and getattr(config, "sees_only_message", config.spec.passes_through)

@@ -143,6 +143,8 @@ class Reports:
 
     def error(self, node: RunningNode, error: str | BaseException, msg: Message | None) -> None:
         """Pass an error to the catch nodes in scope, or else log it."""
+        if node.retrier is not None and node.retrier.take_failure(error, msg):
+            return
         if self.tracer is not None:
             self.tracer.fail(node, error_text(error), msg)
         failed, node = node.id, self.routing.author(node)

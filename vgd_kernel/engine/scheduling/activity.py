@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections import Counter
 from collections.abc import Callable, Collection, Coroutine, Hashable, Mapping
 from itertools import takewhile
 from typing import Any
@@ -21,6 +22,8 @@ class Activity:
         closed: No more tasks are started.
         begun: The number of tasks started so far, excluding source tasks.
         on_crash: Gets the owner and the exception of a task that did not report its own error.
+        watchers: Called whenever some work has ended and nothing is queued, before the run can
+            count as idle. They may queue more.
     """
 
     def __init__(
@@ -37,6 +40,8 @@ class Activity:
         self.on_crash: Callable[[Hashable, Exception], None] = lambda owner, error: None
         self._tasks: dict[asyncio.Task[None], Hashable] = {}
         self._working: dict[asyncio.Future[None], int] = {}  # non-source tasks, oldest first
+        self._working_owners: Counter[Hashable] = Counter()
+        self.watchers: dict[Callable[[], None], None] = {}
 
     @property
     def idle(self) -> bool:
@@ -64,7 +69,11 @@ class Activity:
         self.settle()
 
     def settle(self) -> None:
-        """Wake the waiters if the run is idle."""
+        """Call the watchers, and wake the waiters if the run is idle."""
+        if self.watchers and not self.closed:
+            for watcher in tuple(self.watchers):
+                if not self._queue.pending:
+                    watcher()
         if self.idle:
             self._idle_since_s = self._loop.time()
             for waiter in self._waiters:
@@ -114,6 +123,7 @@ class Activity:
         if not source:
             self.begun += 1
             self._working[task] = self.begun
+            self._working_owners[owner] += 1
             self.begin()
 
         def finished(task: asyncio.Task[None]) -> None:
@@ -122,6 +132,9 @@ class Activity:
             if not task.cancelled() and isinstance(error := task.exception(), Exception):
                 self.on_crash(owner, error)
             if not source:
+                self._working_owners[owner] -= 1
+                if not self._working_owners[owner]:
+                    del self._working_owners[owner]
                 self.end()
 
         task.add_done_callback(finished)
@@ -143,7 +156,11 @@ class Activity:
 
     def working_owners(self) -> set[Hashable]:
         """Return the owners of the running tasks, excluding source tasks."""
-        return {owner for task, owner in self._tasks.items() if task in self._working}
+        return set(self._working_owners)
+
+    def has_task(self, owner: Hashable) -> bool:
+        """Return whether an owner has a running task, excluding source tasks."""
+        return owner in self._working_owners
 
     def owners_of(self, tasks: Collection[Any]) -> set[Hashable]:
         """Return the owners of running tasks; None stands for all promises."""

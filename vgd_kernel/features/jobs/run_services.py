@@ -9,8 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.jobs.mailer import Mailer
-from vgd_kernel.features.jobs.nodes._joiner import joining
-from vgd_kernel.model.services import BranchJoiner, JobStarter, NotebookRunner
+from vgd_kernel.model.services import JobStarter, NotebookRunner
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.services.run_record import HistoryFactory, RunHistory
 from vgd_kernel.settings import Settings, whole_environment
@@ -32,7 +31,6 @@ def services(settings: Settings) -> dict[type, object]:
         JobStarter: LazyProxy(_server_jobs),
         Mailer: LazyProxy(partial(_mailer, settings)),
         HistoryFactory: _history,
-        BranchJoiner: joining,
     }
 
 

@@ -12,6 +12,7 @@ from vgd_kernel.model.catalog.type_names import FLOW_WIDE, builtin_type
 from vgd_kernel.model.checks.reachability import steps_of
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
@@ -165,8 +166,10 @@ def check_steps(view: View) -> Iterator[Problem]:
     for entry, config in nodes:
         if counts[entry["id"]] < 2 or config.spec.category != "data":
             continue
-        combines = getattr(config, "knows_senders", False)
-        if not combines and {"stream", "collector"}.isdisjoint(config.spec.roles):
+        combines = getattr(config, "knows_senders", False) or stored_step_settings(entry).get(
+            "wait"
+        )
+        if not combines and {"input", "stream", "collector"}.isdisjoint(config.spec.roles):
             yield make_problem(
                 entry,
                 "wires",

@@ -12,6 +12,7 @@ from typing import Any
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.cases import cases_of, find_node
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.first_steps import first_steps
 from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem, UnknownNodeError
 
@@ -40,7 +41,8 @@ def _reached(view: View) -> set[str]:
 def _sources(view: View) -> Iterator[str]:
     by_name = view.calls_links_by_name()
     used = {entry["type"].removeprefix(SUBFLOW_PREFIX) for entry in view.running()}
-    wired = {target for entry in view.document for _, target in wires_of(entry)}
+    enabled = [entry["id"] for entry in view.running() if entry["id"] in view.configs]
+    yield from first_steps(view.document.by_id(), {id: view.configs[id] for id in enabled})
     for entry in view.document:
         if entry["type"] == "subflow" and entry["id"] not in used:
             yield from _inner(entry.get("in"))
@@ -55,8 +57,7 @@ def _sources(view: View) -> Iterator[str]:
         elif config is None:
             is_source = not cls.spec.inputs
         else:
-            is_first_step = config.can_be_first_step() and entry["id"] not in wired
-            is_source = is_first_step or config.is_source()
+            is_source = config.is_source()
         if is_source:
             yield str(entry["id"])
 

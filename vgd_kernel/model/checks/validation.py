@@ -31,6 +31,7 @@ from vgd_kernel.model.document.cases import check_cases
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance
 from vgd_kernel.model.document.pins import check_pins
 from vgd_kernel.model.document.queue_limits import check_limits
+from vgd_kernel.model.document.step_settings import step_problems
 from vgd_kernel.model.document.wiring import is_structural, wires_of
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
 from vgd_kernel.model.flow import FlowDocument
@@ -132,6 +133,10 @@ def check(
                 problems += _check_node(entry, registry, service, configs)
             except NodeConfigError as error:
                 problems += error.problems
+        if is_structural(type_name):
+            problems += step_problems(entry, None)
+        elif "vgd" in entry and (cls := registry.get(type_name)) is not None:
+            problems += step_problems(entry, cls)
         problems += _check_wires(entry, document)
         problems += _missing_outputs(entry, document, registry)
     problems += _check_tabs(document)

@@ -24,6 +24,7 @@ from typing import Any
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message, clone
@@ -75,6 +76,7 @@ class Pinned(Node):
     outputs: int = 1
     at_start: bool = False
     is_step: bool = False
+    is_dependent: bool = False
 
     def is_source(self) -> bool:
         """Return whether it may fire at the start."""
@@ -82,6 +84,10 @@ class Pinned(Node):
 
     def can_be_first_step(self) -> bool:
         return self.is_step
+
+    def ignores_message(self) -> bool:
+        """Return whether the node that it replaces does, so that it fires as often."""
+        return self.is_dependent
 
     def start(self, ctx: Context) -> Receive:
         """Decode the pin and return the handler."""
@@ -173,19 +179,25 @@ def with_pins(document: FlowDocument, registry: Registry | None = None) -> FlowD
             {key: entry[key] for key in _KEPT if key in entry}
             | {"type": Pinned.spec.type, "pin": json.dumps(pin), "outputs": max(1, outputs)}
             | {"at_start": fires == "start"}
-            | ({"is_step": True} if registry and _can_be_first_step(entry, registry) else {})
+            | (_triggering(entry, registry) if registry else {})
+            | ({"vgd": {"wait": True}} if stored_step_settings(entry).get("wait") is True else {})
         )
         if fires == "events":
             entries.append(_trigger(entry))
     return FlowDocument(entries)
 
 
-def _can_be_first_step(entry: Entry, registry: Registry) -> bool:
+def _triggering(entry: Entry, registry: Registry) -> dict[str, bool]:
+    """Return the fields that make a stand-in start and wait like the node that it replaces."""
     node_type = registry.get(entry["type"])
+    if node_type is None:
+        return {}
     try:
-        return node_type is not None and node_type.load(entry).can_be_first_step()
+        config = node_type.load(entry)
     except NodeConfigError:
-        return False
+        return {}
+    fields = {"is_step": config.can_be_first_step(), "is_dependent": config.ignores_message()}
+    return {name: True for name, is_set in fields.items() if is_set}
 
 
 def _trigger(entry: Entry) -> Entry:

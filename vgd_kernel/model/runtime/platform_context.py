@@ -26,6 +26,8 @@ class UpstreamNode:
         is_left_out: It did not start.
         disabled: The labels of the disabled nodes that are wired to it.
         wires: The output and the receiver's ID of each of its own wires.
+        is_first_step: It gets a message when a user or a job runs the flow.
+        waits: The engine makes it wait for all its branches.
     """
 
     label: str
@@ -35,6 +37,8 @@ class UpstreamNode:
     is_left_out: bool = False
     disabled: tuple[str, ...] = ()
     wires: tuple[tuple[int, str], ...] = ()
+    is_first_step: bool = False
+    waits: bool = False
 
 
 class PlatformContext(Context, Protocol):
@@ -54,6 +58,10 @@ class PlatformContext(Context, Protocol):
     @property
     def run_name(self) -> str:
         """The name of the flow or deployment replica. It is stable across restarts."""
+
+    @property
+    def has_time_limit(self) -> bool:
+        """False if a step may take as long as it needs, so that default limits do not apply."""
 
     @property
     def completion_heard(self) -> bool:

@@ -113,6 +113,9 @@ class Batch(Node):
         """Return a key that must match for a redeployed node to take over the held messages."""
         return f"{self.mode} {self.count} {self.topics}"
 
+    def combines_inputs(self) -> bool:
+        return True
+
     def start(self, ctx: Context) -> Receive | None:
         if self.mode not in ("count", "interval", "concat"):
             ctx.error("unexpected mode")

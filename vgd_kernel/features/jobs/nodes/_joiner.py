@@ -1,4 +1,4 @@
-"""Finds the branches that lead to a workflow step, and makes the step wait for all of them.
+"""Joins the inputs of a workflow step, which may run several times if they ask for other values.
 
 The messages of one event form a *round*. They share a message ID; where a branch has IDs of its
 own, such as one that begins with *read table*, they are matched in order of arrival. A round is
@@ -12,16 +12,15 @@ from __future__ import annotations
 
 import asyncio
 from collections import deque
-from collections.abc import Awaitable, Callable, Iterator, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
-from vgd_kernel.model import Context, Message, Node, Receive
-from vgd_kernel.model.catalog.community import Guest
-from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.document.wiring import reachable
+from vgd_kernel.model import Context, Message
 from vgd_kernel.model.message import RUN_IDS, SENDER
-from vgd_kernel.model.runtime.platform_context import UpstreamNode, platform
+from vgd_kernel.model.runtime.branches import Branch, Upstream, is_step, leading_to, merge_messages
+from vgd_kernel.model.runtime.branches import branches_of as find_branches
+from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 1000
 """Maximum incomplete rounds; the oldest is dropped, since a branch may have failed."""
@@ -33,136 +32,19 @@ Request = Callable[[Message], dict[str, Any]]
 """Returns the values that a message would give to the step, by name."""
 
 
-Upstream = Mapping[str, UpstreamNode]
-
-START = ""
-"""The trigger that first steps share with the sources that send when the flow starts."""
-
-
-@dataclass(frozen=True, slots=True)
-class Branch:
-    """One way by which a message reaches a step.
-
-    Attributes:
-        sender: The node whose wire ends at the step.
-        last: Its last node before it merges with another branch; ``sender`` if it does not.
-        step: The step whose message it carries, if any.
-        nodes: ``sender`` and all nodes that lead to it.
-        triggers: The IDs of the sources that start it, or `START`.
-        id_sources: Its nodes that give messages an ID that the other branches do not have.
-        listens: A trigger listens for events, such as requests.
-        is_batch_work: It has a step or a table node, and a job starts it along with the others.
-        always_sends: Unless a node fails, it sends a message whenever it is started.
-    """
-
-    sender: str
-    last: str
-    step: str
-    nodes: frozenset[str]
-    triggers: frozenset[str]
-    id_sources: frozenset[str]
-    listens: bool
-    is_batch_work: bool
-    always_sends: bool
-
-    def may_accompany(self, other: Branch) -> bool:
-        """Return whether one event can start both branches."""
-        return bool(self.triggers & other.triggers) or (self.is_batch_work and other.is_batch_work)
-
-    def must_accompany(self, other: Branch) -> bool:
-        """Return whether this branch sends a message whenever the other one does."""
-        return self.always_sends and self.triggers >= other.triggers
-
-
 def branches_of(upstream: Upstream, id: str) -> list[Branch]:
-    """Return the branches that lead to a step, except loops that begin at the step itself."""
-    senders = [sender for sender in upstream[id].senders if id not in leading_to(upstream, sender)]
-    return [
-        _branch(upstream, sender, last, first)
-        for sender in senders
-        for last, first in _chains(upstream, sender, set())
-    ]
+    """Return the branches that lead to a workflow step."""
+    return find_branches(upstream, id, _sends_once)
 
 
-def is_step(node: UpstreamNode) -> bool:
-    return node.config is not None and node.config.spec.step
-
-
-def _chains(upstream: Upstream, last: str, seen: set[str]) -> Iterator[tuple[str, str]]:
-    """Yield the last and first node of each unbranched chain whose messages a node passes on."""
-    first, chain = last, set[str]()
-    while not _combines(upstream, first) and first not in chain:
-        chain.add(first)
-        senders = upstream[first].senders
-        if len(senders) == 1:
-            first = senders[0]
-        elif senders and first not in seen:
-            seen.add(first)
-            for sender in senders:
-                yield from _chains(upstream, sender, seen)
-            return
-    yield last, first
-
-
-def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
-    nodes, own = leading_to(upstream, sender), leading_to(upstream, last)
-    configs = {id: config for id in own if (config := upstream[id].config) is not None}
-    roots = {id for id in own if not upstream[id].senders}
-    sources = {id: configs[id] for id in roots if id in configs}
-    first_steps = {
-        id for id, node in sources.items() if node.can_be_first_step() and not upstream[id].is_wired
-    }
-    at_start = {id for id, node in sources.items() if node.fires_on() == "start"}
-    listens = any(n.listens_or_repeats() and builtin_type(n) != "inject" for n in sources.values())
-    return Branch(
-        sender,
-        last,
-        step=first if is_step(upstream[first]) else "",
-        nodes=nodes,
-        triggers=frozenset(START if id in first_steps | at_start else id for id in roots),
-        id_sources=frozenset(
-            {id for id, node in configs.items() if node.spec.category == "sequence"}
-            | {id for id, node in sources.items() if id in at_start or _has_own_ids(node)}
-        ),
-        listens=listens,
-        is_batch_work=not listens and any(n.spec.step or _is_table(n) for n in configs.values()),
-        always_sends=all(_always_sends(upstream[id]) for id in nodes),
-    )
-
-
-def leading_to(upstream: Upstream, id: str) -> frozenset[str]:
-    """Return a node and all nodes before it."""
-    return frozenset(reachable([id], lambda each: upstream[each].senders))
-
-
-def _combines(upstream: Upstream, id: str) -> bool:
-    """Return whether a node sends one message for those of all its wires."""
-    config = upstream[id].config
-    if builtin_type(config) == "read table":  # see `BranchJoiner`
-        before = [upstream[each] for each in leading_to(upstream, id)]
-        has_branches = any(len(node.senders) > 1 for node in before)
-        return bool(getattr(config, "path", "")) and has_branches and any(map(is_step, before))
-    return getattr(config, "knows_senders", False) or builtin_type(config) in ("join", "batch")
-
-
-def _has_own_ids(source: Node) -> bool:
-    """Return whether a job cannot choose a source's ID; in a retry, junctions replace sources."""
-    kind = builtin_type(source)
-    return kind == "junction" or (kind == "inject" and bool(getattr(source, "once", False)))
-
-
-def _is_table(node: Node) -> bool:
-    roles = set(node.spec.roles)
-    return node.spec.category == "data" and not roles & {"stream", "collector"}
-
-
-def _always_sends(node: UpstreamNode) -> bool:
-    config = node.config
-    # nothing shows whether a community node is still working, so its message is always awaited
-    if config is None or not node.senders or isinstance(config, Guest):
+def _sends_once(upstream: Upstream, id: str) -> bool:
+    """Return whether a workflow step expects one message from a node, however many it gets."""
+    node = upstream[id]
+    if node.waits and any(len(upstream[each].senders) > 1 for each in leading_to(upstream, id)):
         return True
-    spec = config.spec
-    return spec.step or spec.passes_through or spec.forwards or _is_table(config)
+    if node.config is None:
+        return False
+    return node.config.combines_inputs() or getattr(node.config, "knows_senders", False)
 
 
 @dataclass(slots=True, eq=False)
@@ -311,28 +193,13 @@ class InputJoiner:
                 groups.append([(branch, msg)])
         if len(arrivals) == 1:
             return [arrivals[0][1]]
-        everything = _merged([msg for _, msg in arrivals])
+        everything = merge_messages([msg for _, msg in arrivals])
         history = {key: everything[key] for key in ("steps", RUN_IDS) if key in everything}
-        return [_merged([msg for _, msg in group]) | history for group in groups]
+        return [merge_messages([msg for _, msg in group]) | history for group in groups]
 
     def _differ(self, first: Message, second: Message) -> bool:
         one, other = self._request(first), self._request(second)
         return any(repr(one[name]) != repr(other[name]) for name in one.keys() & other.keys())
-
-
-def joining(ctx: Context, receive: Callable[[Message], Awaitable[None]]) -> Receive:
-    """Wrap ``receive`` so that it waits for all upstream steps; implements `BranchJoiner`."""
-    if not any(map(is_step, platform(ctx).upstream().values())):
-        return receive
-    joiner, last_id = InputJoiner(ctx, lambda msg: {}), None
-
-    async def receive_joined(msg: Message) -> None:
-        nonlocal last_id
-        for joined in await joiner.take(msg, is_repeat=msg.get("_msgid") == last_id):
-            last_id = joined.get("_msgid")
-            await receive(joined)
-
-    return receive_joined
 
 
 def _candidate_branches(branches: list[Branch], msg: Message) -> list[Branch]:
@@ -344,16 +211,3 @@ def _candidate_branches(branches: list[Branch], msg: Message) -> list[Branch]:
         return of_step
     wired = [branch for branch in branches if branch.sender == sender]
     return [b for b in wired if b in of_step] or sorted(wired, key=lambda b: bool(b.step))
-
-
-def _merged(msgs: list[Message]) -> Message:
-    """Merge messages, combining their steps and payloads."""
-    merged: Message = {}
-    for msg in msgs:
-        both = {
-            key: {**merged[key], **msg[key]}
-            for key in ("steps", RUN_IDS, "payload")
-            if isinstance(merged.get(key), dict) and isinstance(msg.get(key), dict)
-        }
-        merged |= msg | both
-    return merged

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.jobs.nodes._joiner import branches_of, leading_to
+from vgd_kernel.features.jobs.nodes._joiner import branches_of
 from vgd_kernel.features.jobs.nodes._steps import (
     PARAMETERS_FORM,
     Values,
@@ -25,6 +25,7 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import RUN_IDS
+from vgd_kernel.model.runtime.branches import leading_to
 from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach, guard_of

@@ -13,7 +13,7 @@ import re
 from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from functools import cache, cached_property, partial
+from functools import cache, cached_property, lru_cache, partial
 from itertools import repeat
 from pathlib import Path
 from typing import Any, ClassVar, Literal, Self
@@ -46,7 +46,7 @@ from vgd_kernel.features.sql.nodes._inputs import (
     typed_payload,
 )
 from vgd_kernel.features.sql.results import NOTICES, RETURNED_AS
-from vgd_kernel.features.sql.statements import parse_script
+from vgd_kernel.features.sql.statements import Script, parse_script
 from vgd_kernel.model import (
     Context,
     Label,
@@ -130,6 +130,9 @@ _DATA_FILE = re.compile(
     r"(?i)\b(?:(?:from|join)\s+|(?:read_\w+|parquet_scan)\s*\(\s*)'([^']+\.\w+)'"
 )
 
+_parsed = lru_cache(maxsize=1024)(parse_script)
+"""For the engine's questions about a node, which it repeats for each later step."""
+
 
 class Sql(NodeWithCredentials):
     """Runs SQL in SQLite, in DuckDB or on a database server, for each message.
@@ -150,6 +153,11 @@ class Sql(NodeWithCredentials):
     **Input tables**. Further steps may follow such a node. A name that a stored table also has is
     an error. **Write to table** stores the payload in bulk instead of running SQL, and creates the
     table if needed. Both work in SQLite, DuckDB, PostgreSQL, MariaDB and MySQL.
+
+    **Several inputs**: SQL without placeholders and incoming tables treats its wires as
+    dependencies, unless the flow listens or repeats. It runs once, after all its inputs have
+    finished, and not if one has failed. Without an input wire, it starts when you run the flow if
+    a later step is set to wait for it, or if the flow has no other source.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
@@ -324,6 +332,30 @@ class Sql(NodeWithCredentials):
         """Whether it recognizes the branches of a message by their id."""
         return len(self.table_names()) > 1
 
+    def ignores_message(self) -> bool:
+        """Return whether it takes neither values, tables nor a sequence from its messages."""
+        if self.table or self.table_names() or self.transaction == "sequence":
+            return False
+        try:
+            script = self._script()
+        except FlowError:
+            return False  # the first message reports it
+        return not script.keys and "payload" not in script.sources
+
+    def reads_from(self, msg: Message) -> bool:
+        """Return whether the payload is an object with a table that the SQL names."""
+        payload = msg.get("payload")
+        if not isinstance(payload, Mapping):
+            return False
+        sources = self._script().sources
+        return any(str(name).lower() in sources and is_table(payload[name]) for name in payload)
+
+    def combines_inputs(self) -> bool:
+        return len(self.table_names()) > 1
+
+    def _script(self) -> Script:
+        return _parsed(self.query, self.database().dialect)
+
     def table_names(self) -> list[str]:
         return list(dict.fromkeys(filter(None, map(str.strip, self.tables.split(",")))))
 
@@ -436,6 +468,8 @@ def handler(node: Sql, ctx: Context) -> Receive:
 
     policy = policy_of(ctx, node.sandbox)
     database = _guarded(node, _located(node.database(), ctx.service), policy, ctx.service)
+    if not platform(ctx).has_time_limit:
+        database = database.without_default_limits()
     if node.exactly_once:
         if database.engine == "server" and database.dialect != "postgresql":
             raise FlowError("Exactly once requires SQLite, DuckDB or a PostgreSQL server.")

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import threading
 import time
 from collections.abc import Iterable, Mapping, Sequence
@@ -38,17 +37,16 @@ from vgd_kernel.features.tables.nodes._table_files import (
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
-from vgd_kernel.model.errors import FlowError, PlatformError
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.message import READ_FROM, SENDER
+from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import Reuse, reuse_of
 from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.services import BranchJoiner
 from vgd_kernel.model.values.row_numbers import jumps_in, note_jumps
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
@@ -115,7 +113,8 @@ class ReadTable(TableFileNode):
 
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in
-    `payload`.
+    `payload`. Otherwise its wires are dependencies: in a flow that does not listen or repeat, and
+    after notebooks, it reads the file once all its inputs have finished, and not if one has failed.
 
     **Output**: a DataFrame in `payload`, `filename`, and `warnings` if there are any.
     """
@@ -195,7 +194,7 @@ class ReadTable(TableFileNode):
     )
     always_returns: ClassVar[bool] = True
     is_repeatable: ClassVar[bool] = True
-    knows_senders: ClassVar[bool] = True
+    waits_after_steps: ClassVar[bool] = True
 
     path: Text = text_field(title="File", description="A file, folder, glob pattern or URL.")
     format: Format = Field(default="", title="Format")
@@ -246,6 +245,10 @@ class ReadTable(TableFileNode):
 
     def listens_or_repeats(self) -> bool:
         return False
+
+    def ignores_message(self) -> bool:
+        """Return whether the form names the file."""
+        return bool(self.path)
 
     def is_pure(self) -> bool:
         """Return whether it reads a local file, and so sends no request."""
@@ -392,7 +395,6 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
             ctx.report_ready()
 
     async def work(msg: Message) -> Message:
-        msg.pop(SENDER, None)
         ticks, began_s = ctx.every(_PROGRESS_S, show_progress), time.perf_counter()
         try:
             name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
@@ -436,9 +438,6 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         if not platform(ctx).senders:
             ctx.report_starting("reading the file")
         platform(ctx).after_start(START_DELAY_S, begin)
-    if node.path and platform(ctx).senders:
-        with contextlib.suppress(PlatformError, KeyError):  # a run without workflow steps
-            return ctx.service(BranchJoiner)(ctx, receive)  # type: ignore[type-abstract]  # protocol
     return receive
 
 

@@ -1,0 +1,65 @@
+"""Describes the nodes that lead to a node of a run: how they are wired, and whether they work."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.run_components import RunComponents
+from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.runtime.branches import Upstream, is_step, leading_to
+from vgd_kernel.model.runtime.platform_context import UpstreamNode
+
+
+def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
+    """Return a node and all that lead to it. This is too slow for each message of a stream."""
+    plan, left_out = components.plan, diagnosis.left_out(components)
+    plans, entries, senders = plan.nodes, plan.flow.nodes, plan.senders
+    nodes: dict[str, UpstreamNode] = {}
+    pending = [id]
+    while pending:
+        if (id := pending.pop()) not in nodes:
+            config = plans[id].config if id in plans else None
+            enabled = sorted(s for s in senders.get(id, ()) if s in plans or s in left_out)
+            label = node_label(entries[id], type(config) if config and config.spec.step else None)
+            disabled = (node_label(entries[s], None) for s in {*senders.get(id, ())} - {*enabled})
+            nodes[id] = UpstreamNode(
+                label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
+                tuple(wires_of(entries[id])), id in plan.first_steps,
+            )  # fmt: skip
+            pending += enabled
+    is_batch = plan.is_batch and not _is_fed_by_worker(components, nodes)
+    for id, node in nodes.items():
+        if id in plans and (
+            plans[id].settings.wait or _waits_by_type(nodes, id, is_batch=is_batch)
+        ):
+            nodes[id] = replace(node, waits=True)
+    return nodes
+
+
+def _is_fed_by_worker(components: RunComponents, upstream: Upstream) -> bool:
+    """Return whether a branch of a deployment may continue a stream from another worker."""
+    roots = (node.config for node in upstream.values() if not node.senders)
+    return components.custody.is_available and not all(root and root.is_source() for root in roots)
+
+
+def _waits_by_type(upstream: Upstream, id: str, *, is_batch: bool) -> bool:
+    config = upstream[id].config
+    if config is None or not config.ignores_message():
+        return False
+    if is_batch:
+        return True
+    return config.waits_after_steps and any(is_step(upstream[x]) for x in leading_to(upstream, id))
+
+
+def is_working(components: RunComponents, ids: Collection[str]) -> bool:
+    """Return whether any message is queued or paused, or one of some nodes has a task or timer."""
+    nodes = [components.nodes[id] for id in ids if id in components.nodes]
+    return (
+        bool(components.queue.pending)
+        or components.holds_messages()
+        or any(map(components.activity.has_task, nodes))
+        or components.timers.is_pending({node.fire for node in nodes if node.fire is not None})
+    )
