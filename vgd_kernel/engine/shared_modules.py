@@ -31,12 +31,35 @@ def stamp_of(file: Path) -> tuple[int, int] | None:
 
 def imported_from(folder: Path) -> dict[str, Path]:
     """Return the files of the modules in `sys.modules` that were found in a folder."""
+    return _files_in(folder, list(sys.modules))
+
+
+def _editable_in(folder: Path) -> dict[str, Path]:
+    """Like `imported_from`, but without modules that have been deleted from the folder.
+
+    Each start of a run asks this of every folder on `sys.path`. Comparing names is much quicker
+    than looking into the thousands of modules that libraries bring.
+    """
+    try:
+        tops = {entry.name.partition(".")[0] for entry in folder.iterdir()}
+    except OSError:
+        return {}
+    if not any(top in sys.modules for top in tops):
+        return {}
+    return _files_in(folder, [name for name in list(sys.modules) if name.partition(".")[0] in tops])
+
+
+def _files_in(folder: Path, names: Iterable[str]) -> dict[str, Path]:
+    prefix = f"{folder}{os.sep}"
     files = {}
-    for name, module in sys.modules.copy().items():
+    for name in names:
+        module = sys.modules.get(name)
         file = vars(module).get("__file__") if type(module) is ModuleType else None
+        if not isinstance(file, str) or not file.startswith(prefix):
+            continue
         top = name.partition(".")[0]
-        own = (f"{folder}{os.sep}{top}.py", f"{folder}{os.sep}{top}{os.sep}")
-        if isinstance(file, str) and file.startswith(own) and top not in ("vgd_kernel", "__main__"):
+        own = (f"{prefix}{top}.py", f"{prefix}{top}{os.sep}")
+        if file.startswith(own) and top not in ("vgd_kernel", "__main__"):
             files[name] = Path(file)
     return files
 
@@ -54,7 +77,7 @@ class SharedModules:
         """Remember the modules that a node has just imported."""
         if len(sys.modules) != self._count:
             self._count = len(sys.modules)
-            for name, file in imported_from(self._folder).items():
+            for name, file in _editable_in(self._folder).items():
                 if name not in self._seen and not _is_newer_than_bytecode(file):
                     self._seen[name] = _spec_of(name), time.time()
 
@@ -85,7 +108,7 @@ class SharedModules:
 
     def warn_of_edits(self, warn: Callable[[str], None]) -> None:
         """Name the edited modules of a folder that is not the flow's; they stay as they are."""
-        for name, file in imported_from(self._folder).items():
+        for name, file in _editable_in(self._folder).items():
             if self._is_edited(name, file, warn):
                 warn(
                     f"{file} has changed since it was imported, so the flow gets the old code. "
