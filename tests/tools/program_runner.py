@@ -9,6 +9,7 @@ column types, and a line that starts with ``!vgd`` runs that command.
 """
 
 import contextlib
+import gc
 import io
 import json
 import os
@@ -158,6 +159,7 @@ def _run_program(name, source, folder):
 
 
 def _main(answer_file):
+    gc.set_threshold(50_000)  # the default spends seconds on the objects of imported libraries
     import vgd_kernel
 
     vgd_kernel.connect(private=True)  # one server for the jobs in all programs' folders
