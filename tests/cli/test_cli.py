@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import io
 import json
+import subprocess
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -243,6 +245,25 @@ def test_a_node_that_never_returns_is_interrupted_and_named(
     assert code == 1
     assert len(lines(captured.out)) == 1
     assert 'node "python (py)"' in captured.err
+
+
+@pytest.mark.starts("python")
+@pytest.mark.parametrize("end", ["timeout", "signal"])
+def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
+    code = "import time\nprint('began', flush=True)\ntime.sleep(3600)"
+    entries = [
+        {"id": "t", "type": "tab"},
+        {"id": "py", "type": "python", "z": "t", "wires": [[]], "code": code},
+    ]
+    (file := tmp_path / "slow.json").write_text(json.dumps(entries), "utf-8")
+    command = [sys.executable, "-m", "vgd_kernel", "run", str(file), "--inject", "py=0"]
+    command += ["--timeout", "1"] if end == "timeout" else []
+    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
+        assert process.stdout.readline() == b"began\n"
+        if end == "signal":
+            process.terminate()
+        assert process.communicate() == (b"", b"")
+    assert process.returncode == 0
 
 
 def test_a_message_that_cannot_be_serialised_is_an_error_that_names_node_and_path(

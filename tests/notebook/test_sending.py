@@ -9,7 +9,6 @@ from vgd_kernel import Flow
 from vgd_kernel.app import start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.features.jobs.cli.flow_process import _trigger_injects
 from vgd_kernel.model.telemetry.events import DebugMessage
 
 ROWS = [{"k": "a", "v": 1}]
@@ -52,7 +51,7 @@ def test_the_payload_of_a_job_reaches_read_table(flow):
 
     async def job():
         run = await start_run(flow, flow.registry, RunOptions(observer=events.append))
-        _trigger_injects(run, flow, "first", "k,v\na,1\n", None)
+        run.start_batch("first", "k,v\na,1\n")
         await run.idle(60)
         await run.stop()
 

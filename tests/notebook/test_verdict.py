@@ -15,6 +15,7 @@ from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model import Node, NodeSpec, installed
 from vgd_kernel.model.errors import CallError
+from vgd_kernel.model.runtime.append_log import WARNINGS
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.notebook import job_flows
 from vgd_kernel.notebook.loop import engine_loop
@@ -201,6 +202,38 @@ def test_the_history_of_a_notebooks_flow_follows_its_verdict(handling, tmp_path,
     assert summary["state"] == ("failed" if has_failed else "succeeded")
     assert summary["failed_node"] == ("a" if has_failed else "")
     assert "ZeroDivisionError" in stored.nodes["a"]["errors"][0]["text"]
+
+
+@pytest.mark.parametrize(
+    ("use", "warning"),
+    [
+        ("nothing", 'builds the flow "daily" but never runs it. Add flow.run(wait=True)'),
+        ("output", 'runs only a part of the flow "daily", not "out.csv".'),
+        ("run", ""),
+        ("save", ""),
+        ("listen", ""),
+    ],
+)
+def test_a_scheduled_notebook_is_warned_of_a_batch_that_never_ran(
+    use, warning, tmp_path, monkeypatch
+):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv(FOLDER_VARIABLE, str(tmp_path))
+    flow = Flow("daily")
+    job_flows.note_built(flow)  # as in a cell
+    rows = flow.inject([{"a": 1}]).sort_rows("a")
+    rows.write_table("out.csv")
+    uses = {
+        "nothing": lambda: None,
+        "output": rows.output,
+        "run": lambda: flow.run(wait=True),
+        "save": flow.save,
+        "listen": lambda: flow.http_in("/a").http_response(),
+    }
+    uses[use]()
+    job_flows.finish_flows()
+    file = tmp_path / WARNINGS
+    assert warning in file.read_text() if warning else not file.exists()
 
 
 def test_a_script_is_warned_of_skipped_nodes(caplog):

@@ -3,7 +3,9 @@
 import argparse
 import asyncio
 import json
+import threading
 from collections.abc import Iterable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -69,8 +71,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         ),
     )
     parser.add_argument(
-        "--node-timeout", type=durations.seconds, default=30.0, metavar="S",
-        help="interrupt a node that does not return within S seconds (default: 30)",
+        "--node-timeout", type=durations.seconds, metavar="S",
+        help=(
+            "interrupt a node that does not return within S seconds (default: 30 in a flow that "
+            "listens or repeats, and no limit in a batch)"
+        ),
     )  # fmt: skip
     add_number_format(parser)
 
@@ -205,18 +210,20 @@ async def _run(
     options = RunOptions(
         name=arguments.file,
         strict=arguments.strict,
-        node_time_limit_s=arguments.node_timeout,
+        limits_batches=False,
         observer=printer,
         services={EndsWhenIdle: EndsWhenIdle()} if arguments.until_idle else {},
         folder=RunFolder.of_file(flow_file(arguments.file)),
     )
+    if arguments.node_timeout is not None:
+        options = replace(options, node_time_limit_s=arguments.node_timeout, limits_batches=True)
     document = under_policy(document, "imported")
     history = job_history(document, installed())
     flow_run = await start_run(
         document, installed(), options, state=arguments.state, history=history
     )
     stopped = asyncio.Event()
-    on_stop_request(stopped.set)
+    on_stop_request(stopped.set, at_once=flow_run.cancel_step)
     is_final = arguments.until_idle or flow_run.is_batch
     if history is not None:
         history.must_run = is_final
@@ -252,8 +259,13 @@ async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Names
     ends: list[asyncio.Task[Any]] = [asyncio.create_task(stopped.wait())]
     if arguments.until_idle:
         ends.append(asyncio.create_task(_until_idle(flow_run)))
+    # a step that blocks the loop also delays the loop's own timeout
+    timer = threading.Timer(arguments.timeout or 0, flow_run.cancel_step)
+    if arguments.timeout is not None:
+        timer.start()
     try:
         await asyncio.wait(ends, timeout=arguments.timeout, return_when=asyncio.FIRST_COMPLETED)
     finally:
+        timer.cancel()
         for end in ends:
             end.cancel()

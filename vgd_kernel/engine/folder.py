@@ -275,6 +275,10 @@ class RunFolder:
             if self.on_warning is None or self._prints_warnings:  # a script reads no run's log
                 logger.warning("%s", text)
 
+    def has_printed(self, text: str) -> bool:
+        """Return whether `warn` has written a warning to Python's log as well as to the run's."""
+        return self._prints_warnings and text in self._warned
+
     # the working directory
 
     @property

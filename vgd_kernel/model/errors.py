@@ -12,6 +12,7 @@ VgdError
 │   ├── NodeTimeoutError    a node did not return in time
 │   │   └── NodeMemoryError … because it exceeded its memory limit
 │   ├── CallError           a call to a flow failed or got no response
+│   ├── RunFailedError      a step of a run that was waited for failed
 │   ├── QueueFullError      the flow's queue limit was exceeded
 │   └── MessageError        a message cannot be copied or serialized
 ├── PeerError               the remote side failed
@@ -24,11 +25,14 @@ VgdError
 from __future__ import annotations
 
 import dataclasses
+import os
 import re
+import sysconfig
 import traceback
 from collections.abc import Mapping
 from dataclasses import asdict, dataclass
 from functools import cached_property
+from pathlib import Path
 from typing import Any, ClassVar, Literal
 
 from vgd_kernel.model.document.node_names import display_name, name_and_type
@@ -118,6 +122,14 @@ class FlowError(VgdError):
 
     http_status = 400
 
+    step_error: BaseException | None = None
+    """The exception that a step raised, if this error reports a failed step."""
+
+    def _render_traceback_(self) -> list[str]:
+        """Return what a notebook shows instead of the library's frames."""
+        message, *places = short_traceback(self)
+        return [f"{type(self).__name__}: {message}", *places]
+
 
 class PeerError(VgdError):
     """The remote side of a connection failed or rejected the request."""
@@ -199,6 +211,16 @@ class QueueFullError(FlowError):
 
 class CallError(FlowError):
     """A call to a flow failed with a node error or timed out."""
+
+
+class RunFailedError(FlowError):
+    """A step failed in ``flow.run(wait=True)``, or on the way to a node's ``output()``.
+
+    Attributes:
+        nodes: The IDs of the nodes that failed, were skipped or still wait for an input.
+    """
+
+    nodes: tuple[str, ...] = ()
 
 
 class MessageError(FlowError):
@@ -367,14 +389,21 @@ class FunctionCodeError(NodeConfigError):
 
 
 def short_traceback(error: Exception) -> list[str]:
-    """Return the traceback for a notebook: the message and the user's line that caused it."""
-    own = __file__.removesuffix("model/errors.py")
-    frames = traceback.extract_tb(error.__traceback__)
-    user_frames = [frame for frame in frames if not frame.filename.startswith(own)]
-    shown = [str(error)]
-    if user_frames and "IPython" not in user_frames[-1].filename:  # that calls magics
-        shown.append(f"In line {user_frames[-1].lineno}: {user_frames[-1].line}")
+    """Return the traceback for a notebook: the message and the user's lines that caused it."""
+    shown = [str(error), *getattr(error, "__notes__", ())]
+    for frame in user_frames(error):
+        function = "" if frame.name == "<module>" else f", in {frame.name}"
+        shown.append(f"In line {frame.lineno}{function}: {frame.line}")
     return shown
+
+
+def user_frames(error: BaseException) -> list[traceback.FrameSummary]:
+    """Return an exception's frames, except those of this package, other packages and Python."""
+    paths = sysconfig.get_paths()
+    own = f"{Path(__file__).parents[1]}{os.sep}"
+    libraries = (own, paths["stdlib"], paths["purelib"], paths["platlib"], "<frozen ")
+    frames = traceback.extract_tb(error.__traceback__)
+    return [frame for frame in frames if not frame.filename.startswith(libraries)]
 
 
 class FlowInvalidError(FlowError):
@@ -407,6 +436,7 @@ __all__ = (
     "ProblemCode",
     "QueueFullError",
     "RequestError",
+    "RunFailedError",
     "ServerError",
     "Severity",
     "ThrownError",
@@ -416,5 +446,6 @@ __all__ = (
     "explained",
     "field_problem",
     "short_traceback",
+    "user_frames",
     "wanted",
 )

@@ -19,11 +19,14 @@ from contextlib import ContextDecorator
 from dataclasses import dataclass
 from operator import itemgetter
 from types import MappingProxyType
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
+
+if TYPE_CHECKING:
+    from vgd_kernel.model.registry import Registry
 
 Entry = dict[str, Any]
 """One object of the flow file."""
@@ -168,6 +171,7 @@ class FlowDocument:
     """
 
     _aliases: Mapping[str, str] = MappingProxyType({})
+    _label_types: Registry | None = None  # the types that label its nodes, if not the installed
     """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
 
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
@@ -246,7 +250,7 @@ class FlowDocument:
             ) from None
 
     def find(self, id_or_name: str | NodeId) -> Mapping[str, Any]:
-        """Return the entry with this ID, or else the only one with this name or label.
+        """Return the entry with this ID, or else the only one with this name or canvas label.
 
         Raises:
             UnknownNodeError: No entry matches, or several nodes have this name.
@@ -261,7 +265,7 @@ class FlowDocument:
             entry
             for entry in self._entries.values()
             if id_or_name in (entry.get("name"), entry.get("label"))
-        ]
+        ] or self._labeled(id_or_name)
         if len(named) == 1:
             return named[0]
         if named:
@@ -271,6 +275,15 @@ class FlowDocument:
                 "instead."
             )
         return self.entry(id_or_name)
+
+    def _labeled(self, label: str) -> list[Entry]:
+        """Return the nodes that the canvas shows with this label."""
+        from vgd_kernel.model.catalog.labels import labels_of
+        from vgd_kernel.model.registry import installed
+
+        types = getattr(self, "registry", None) or self._label_types or installed()
+        nodes = (entry for entry in self._entries.values() if "wires" in entry)
+        return [entry for entry in nodes if label in labels_of(entry, types.get(entry["type"]))]
 
     def _some_ids(self) -> str:
         ids = [f'"{id}"' for id in self._entries]

@@ -37,7 +37,7 @@ from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables, without_snapshots
 from vgd_kernel.model.runtime.reuse import Results
 from vgd_kernel.model.units.times import Duration, to_seconds
-from vgd_kernel.notebook import cell_runs
+from vgd_kernel.notebook import cell_runs, job_flows
 from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import (
@@ -69,7 +69,8 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.cells.session import CellSession
     from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
     from vgd_kernel.notebook.flow import Flow
-    from vgd_kernel.notebook.live_run import LiveRun, State
+    from vgd_kernel.notebook.live_run import LiveRun, Mode, State
+    from vgd_kernel.notebook.outputs import FlowOutputs
     from vgd_kernel.notebook.recording import FlowRecording
     from vgd_kernel.notebook.variables import FlowVariables
     from vgd_kernel.services.inspection import Inspection
@@ -117,6 +118,7 @@ class BaseFlow(FlowDocument):
         self.registry = registry or installed()
         self._placed: set[str] = set()  # IDs that `add` placed and that have not moved
         self._run: LiveRun | None = None
+        self._returned_run: LiveRun | None = None  # it follows the canvas's Run
         self._inspection: Inspection | None = None
         self._canvas: Canvas | None = None
         self._backend: CanvasBackend | None = None
@@ -129,6 +131,7 @@ class BaseFlow(FlowDocument):
             self._program = program.Program(self)
             self._program.created()
             self._reruns = rerun.track(self, self._program, self._cell)
+            job_flows.note_built(self)
 
     # Files
 
@@ -251,6 +254,7 @@ class BaseFlow(FlowDocument):
 
         Nodes that were drawn or renamed have the IDs that running the cells again gives them.
         """
+        job_flows.note_used(self)
         document: FlowDocument = self
         if any(has_type(entry, VARIABLE_TYPE) for entry in self):
             document = self._variables.with_snapshots(required=required)
@@ -769,8 +773,12 @@ class BaseFlow(FlowDocument):
         state: State = None,
         pins: bool = True,
         keep_data: bool | None = None,
+        wait: bool = False,
     ) -> LiveRun:
-        """Run the flow in the background of this process, stopping any previous run.
+        """Run the flow in this process, stopping any previous run.
+
+        With ``wait=True``, the flow runs to its end as a job would, and an error is raised if a
+        step fails. Otherwise it keeps running in the background.
 
         If you rerun the cell that creates the flow, this also stops the flow that it replaces.
         All nodes run. Only *Run* on the canvas reuses earlier results.
@@ -786,24 +794,81 @@ class BaseFlow(FlowDocument):
             keep_data: How much data to retain for `output` and the data panel. The default retains
                 as much as possible without slowing down the flow. True copies every message, which
                 is slower and uses up to 1 GB. False retains nothing.
+            wait: Start the sources and inject nodes, ignore pins, print warnings, and return the
+                stopped run when the flow is idle. Steps have no time limit; interrupt to cancel.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was started.
+            RunFailedError: With ``wait``, a step has failed.
         """
-        return self._start(self, strict=strict, state=state, pins=pins, keep_data=keep_data)
+        run = self._start(
+            self,
+            strict=strict,
+            state=state,
+            pins=pins and not wait,
+            keep_data=keep_data,
+            mode="job" if wait else "live",
+        )
+        self._hand_out(run)
+        if wait:
+            run._run_to_end()
+        return run
 
-    def output(self, node: str | NodeId, port: int = 0, **options: Any) -> Any:
-        """Return the last value that a node sent in the last run; see `LiveRun.output`."""
-        return self._last_run().output(node, port, **options)
+    def _hand_out(self, run: LiveRun) -> None:
+        """Let the variable that gets this run follow the canvas, instead of the previous one."""
+        if self._returned_run is not None:
+            self._returned_run._flow_outputs = None
+        self._returned_run, run._flow_outputs = run, self._outputs
 
-    def input(self, node: str | NodeId, **options: Any) -> Any:
-        """Return the last value that a node received in the last run; see `LiveRun.input`."""
-        return self._last_run().input(node, **options)
+    def output(
+        self,
+        node: str | NodeId,
+        port: int = 0,
+        *,
+        number: int | None = None,
+        message: bool = False,
+        timeout_s: Duration = 10.0,
+    ) -> Any:
+        """Return the last value that a node sent, which is what the canvas shows.
 
-    def _last_run(self) -> LiveRun:
-        if self._run is None:
-            raise FlowError("The flow has not run yet. Click Run on its canvas, or call run().")
-        return self._run
+        If the node has no result yet, the steps that lead to it run first, for as long as they
+        need. They reuse earlier results, and a live run keeps running. For the arguments, see
+        `LiveRun.output`.
+
+        Raises:
+            UnknownNodeError: The node does not exist.
+            RunFailedError: The node or a step before it has failed.
+            FlowError: The node sent nothing, or a step with a side effect would have to run again.
+        """
+        from vgd_kernel.notebook import node_values
+
+        node, port = id_or_name(node), port or getattr(node, "port", 0)
+        document, data = self._outputs.data(node, "output", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.output_value(data, name, port, number, whole=message)
+
+    def input(
+        self,
+        node: str | NodeId,
+        *,
+        sender: str | NodeId | None = None,
+        number: int | None = None,
+        message: bool = False,
+        timeout_s: Duration = 10.0,
+    ) -> Any:
+        """Return the last value that a node received; see `output` and `LiveRun.input`."""
+        from vgd_kernel.notebook import node_values
+
+        node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
+        document, data = self._outputs.data(node, "input", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.input_value(document, data, name, sender, number, whole=message)
+
+    @cached_property
+    def _outputs(self) -> FlowOutputs:
+        from vgd_kernel.notebook.outputs import FlowOutputs
+
+        return FlowOutputs(self)
 
     def _current_run(self) -> LiveRun:
         """Return a run of the whole flow as it is now: the live one, updated, or a new one."""
@@ -830,16 +895,21 @@ class BaseFlow(FlowDocument):
             UnknownNodeError: The node does not exist.
             FlowInvalidError: The part has errors; nothing was started.
         """
+        run = self._run_part(node, part, msg, mode="live")
+        self._hand_out(run)
+        return run
+
+    def _run_part(self, node: str | NodeId, part: Part, msg: Any, *, mode: Mode) -> LiveRun:
         from vgd_kernel.notebook.pinning import with_usable_pins
 
         self.settle()
         id = str(self.find(node)["id"])
         document = with_usable_pins(self, pins=True)  # a pin cuts off what leads to it
-        run = self._start(part_of(document, id, part), part=(part, id))
+        run = self._start(part_of(document, id, part), part=(part, id), mode=mode)
         if part == "to":
             run.press_starts(id)
         else:
-            run.send(id, msg)
+            run._post(id, msg)
         return run
 
     def _start(
@@ -852,17 +922,16 @@ class BaseFlow(FlowDocument):
         pins: bool = True,
         reuses: bool = False,
         keep_data: bool | None = None,
+        mode: Mode = "live",
     ) -> LiveRun:
-        from vgd_kernel.app import check_flow
         from vgd_kernel.notebook.live_run import LiveRun
+        from vgd_kernel.notebook.run_warnings import log_problems
 
         self.settle()
-        self._variables.release_added()
-        problems = check_flow(document, self.registry, {Variables: self._variables})
-        refuse(problems, strict=strict)
-        for problem in problems:
-            if problem.code == "secret" and problem.severity == "error":  # a server would reject it
-                warnings.warn(str(problem), stacklevel=3)
+        problems = self._refuse_invalid(document, strict=strict)
+        if mode == "job":
+            log_problems(self.name, problems)
+        job_flows.note_used(self)
         self.stop()
         cell_runs.stop_replaced(self._cell, self.name)
         services: dict[type, Any] = {Variables: self._variables}
@@ -880,13 +949,29 @@ class BaseFlow(FlowDocument):
             pins=pins,
             keep_data=keep_data,
             services=services,
+            mode=mode,
         )
         self._run.document._aliases = self._aliases
+        self._outputs.started(self._run)
+        if mode == "canvas" and part is None and self._returned_run is not None:
+            self._returned_run._follow(self._run)
         cell_runs.register(self._cell, self.name, self._run)
         cell_runs.stop_with(self._marimo_cell, self._run)
         if self._backend is not None:
             self._backend.started(self._run)
         return self._run
+
+    def _refuse_invalid(self, document: FlowDocument, *, strict: bool) -> tuple[Problem, ...]:
+        """Raise `FlowInvalidError` if a document cannot start, and return its other problems."""
+        from vgd_kernel.app import check_flow
+
+        self._variables.release_added()
+        problems = check_flow(document, self.registry, {Variables: self._variables})
+        refuse(problems, strict=strict)
+        for problem in problems:
+            if problem.code == "secret" and problem.severity == "error":  # a server would reject it
+                warnings.warn(str(problem), stacklevel=4)
+        return problems
 
     @property
     def inspection(self) -> Inspection:

@@ -27,6 +27,7 @@ from vgd_kernel.model.registry import canonical_type, has_role, has_type
 from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.notebook.run_errors import with_traceback_of
 
 CALLER = "vgd-call"
 """The caller's node ID in ``_linkSource``, where a link call node would put its own."""
@@ -65,6 +66,7 @@ class Calls:
         self._watching = self._stopped = False
         self._numbers = itertools.count(1)
         self._unclaimed: LogRecord | None = None
+        self._last_error: BaseException | None = None  # it is reported just before its log record
 
     async def call(
         self,
@@ -189,6 +191,9 @@ class Calls:
                     answer = await self.call(item, input=input, output=output, timeout_s=timeout_s)
                 except CallError as error:
                     named = CallError(f"item {index} ({item!r:.80}): {error}")
+                    named.step_error = error.step_error
+                    for note in getattr(error, "__notes__", ()):
+                        named.add_note(note)
                     if errors == "raise":
                         raise named from None
                     results[index] = named
@@ -235,6 +240,7 @@ class Calls:
             self._watching = True
             self._run.unhandled.has_caller = self._has_caller
             self._run.observe(self._observe)
+            self._run.observe_errors(self._note_error)
             self._run.answer_calls(CALLER, self._answer)
         if output is not None and output not in self._tapped:
             self._tapped.add(output)
@@ -260,8 +266,14 @@ class Calls:
             return False
         return not answer.done() or answer.exception() is not None
 
+    def _note_error(
+        self, id: str, author: str, error: str | BaseException, msg: Message | None, is_caught: bool
+    ) -> None:
+        self._last_error = error if isinstance(error, BaseException) and not is_caught else None
+
     def _observe(self, event: Event) -> None:
         if isinstance(event, LogRecord) and event.level == "error":
+            raised, self._last_error = self._last_error, None
             answer = self._open.get(event.msgid)
             if answer is None:
                 self._unclaimed = event
@@ -275,7 +287,9 @@ class Calls:
                 errors = self._skipped.setdefault(event.msgid, [])
                 errors.append(f'node "{event.name or event.node}": {event.text}')
                 if not event.is_partial:
-                    answer.set_exception(_error_of(errors))
+                    plan = self._run.plan_of(event.node)
+                    entry = plan.entry if plan else {}
+                    answer.set_exception(with_traceback_of(_error_of(errors), raised, entry))
                     return
                 self._unclaimed = event  # for a timeout's message
                 if event.msgid not in self._failing:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Iterable, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -130,7 +130,7 @@ class CanvasBackend:
             self.started(flow.live)
         elif flow._run is not None:
             self.freshness.started(flow._run.document, is_part=flow._run.part is not None)
-            engine_loop().loop.call_soon_threadsafe(self._post_charts)
+            engine_loop().post(self._post_ended_run, flow._run)
         self._post_tables()
         after_each_cell(self._post_tables)
 
@@ -143,9 +143,11 @@ class CanvasBackend:
     def notify(self, level: str, message: str) -> None:
         self.post({"kind": "notice", "level": level, "message": message})
 
-    def _post_charts(self) -> None:
-        """Show the charts of a run that ended before the canvas opened."""
-        if charts := [each.to_json() for each in self.flow.inspection.retention.displays()]:
+    def _post_ended_run(self, run: LiveRun) -> None:
+        """Show the statuses and charts of a run that ended before the canvas opened."""
+        if run._last_frame is not None:
+            self.post(run._last_frame)
+        elif charts := [each.to_json() for each in self.flow.inspection.retention.displays()]:
             self.post({"kind": "live", "nodes": {}, "events": charts})
 
     def _post_tables(self) -> None:
@@ -174,10 +176,19 @@ class CanvasBackend:
         self._state(running=True, message=message)
         run.stream(self.post, self.stopped)
 
+    def show_steps(self, run: LiveRun, ids: Collection[str]) -> None:
+        """Show the statuses and charts of the nodes that ran to give `Flow.output` its result."""
+        ran = [entry if entry["id"] in ids else {**entry, "d": True} for entry in self.flow]
+        self.freshness.started(FlowDocument(ran), is_part=True)
+        if (frame := run._last_frame) is not None:
+            nodes = {id: state for id, state in frame["nodes"].items() if id in ids}
+            events = [event for event in frame["events"] if event.get("node") in ids]
+            self.post({"kind": "live", "nodes": nodes, "events": events})
+
     def stopped(self) -> None:
         """Show that nothing runs."""
         self._state(running=False)
-        engine_loop().call(self._post_debugger)
+        engine_loop().post(self._post_debugger)
         if self.hosting is not None:
             self.hosting.show_again()
 
@@ -227,16 +238,17 @@ class CanvasBackend:
     def _send(self, command: dict[str, Any]) -> None:
         run = self.flow.live
         if run is None or run is self._update_run:
-            run = self.flow.run()
-        engine_loop().call(self.flow.inspection.retention.renew)
-        run.send(str(command.get("node", "")), command.get("msg"))
+            run = self.flow._start(self.flow, mode="canvas")
+        engine_loop().post(self.flow.inspection.retention.renew)
+        run._post(str(command.get("node", "")), command.get("msg"))
 
     def _update(self) -> None:
         """Rerun the changed steps that have no side effects, unless the current run is in use."""
         flow, live = self.flow, self.flow.live
         if live is not None:
             is_driven_by_code = live._was_sent_to and live is not self._own_run
-            if is_driven_by_code or live.verdict().state in ("running", "listening"):
+            is_busy = not live.engine.is_idle  # then a step may be blocking the engine's thread
+            if is_driven_by_code or is_busy or live.verdict().state in ("running", "listening"):
                 return
         self.freshness.edited()  # a draft that the page sent is in the flow by now
         stale, retention = self.freshness.state()[0], flow.inspection.retention
@@ -258,16 +270,16 @@ class CanvasBackend:
     def _run_part(self, command: dict[str, Any]) -> None:
         """Run part of the flow. If all of it is running, only send a message through that part."""
         node, part, msg = str(command["node"]), command["part"], command.get("msg")
-        engine_loop().call(self.flow.inspection.retention.renew)
+        engine_loop().post(self.flow.inspection.retention.renew)
         live = self.flow.live
         upstream = nodes_of(self.flow, node, "to")
         if live is None or (live.part and not (part == "to" and self._has_run(live, upstream))):
-            self.flow.run_part(node, part, msg)
+            self.flow._run_part(node, part, msg, mode="canvas")
             return
         if part == "from":
             if (last := self.flow.inspection.steps.get(node)) and isinstance(msg, dict):
                 msg = {"_msgid": last[0], **msg}  # later steps join it with the other branches
-            live.send(node, msg)
+            live._post(node, msg)
             return
         engine = live.engine
         message = dict(msg or {}) if isinstance(msg, dict) or msg is None else {"payload": msg}

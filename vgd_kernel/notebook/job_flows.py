@@ -1,27 +1,45 @@
 """Waits for the flows of a scheduled notebook after its last cell, and reports their failures.
 
 ``flow.run()`` returns at once and raises no node's error. Without this, the kernel would exit in
-the middle of a flow, and the job would succeed whatever the nodes did.
+the middle of a flow, and the job would succeed whatever the nodes did. A batch that the notebook
+builds and never runs would also pass unnoticed, so it gets a warning.
 """
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.model.registry import entry_name
+from vgd_kernel.model.runtime.append_log import add_warning
+from vgd_kernel.model.runtime.repetition import changes_the_outside
+from vgd_kernel.services.run_record import FOLDER_VARIABLE
+from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
+    from vgd_kernel.notebook.base_flow import BaseFlow
     from vgd_kernel.notebook.live_run import LiveRun
     from vgd_kernel.services.run_record import RunHistory
 
 FINISH_S = 600.0
-"""How long a flow may keep running after the last cell."""
+"""How long a flow that listens may stay busy after the last cell. A batch has no limit."""
 
 GRACE_S = 10.0
 """The same for a flow that repeats, or listens and was sent to. It may never be idle."""
 
 _runs: list[tuple[LiveRun, RunHistory]] = []
+_unused: dict[BaseFlow, None] = {}
+"""The flows that a job's cells have built, and neither run nor saved, scheduled or deployed."""
+
+
+def note_built(flow: BaseFlow) -> None:
+    if whole_environment().get(FOLDER_VARIABLE):
+        _unused[flow] = None
+
+
+def note_used(flow: BaseFlow) -> None:
+    _unused.pop(flow, None)
 
 
 def register(run: LiveRun, history: RunHistory) -> None:
@@ -36,6 +54,12 @@ def finish_flows() -> None:
     Raises:
         FlowError: One has failed or does not finish.
     """
+    from vgd_kernel.notebook.loop import engine_loop
+
+    for flow in _unused:
+        if warning := _never_ran(flow):
+            add_warning(Path(whole_environment()[FOLDER_VARIABLE]), warning)
+    _unused.clear()
     failures = []
     while _runs:
         run, history = _runs.pop(0)
@@ -43,6 +67,30 @@ def finish_flows() -> None:
         failures.append(engine_loop().watch(_finish(run, history), lambda: None))
     if failure := next(filter(None, failures), ""):
         raise FlowError(failure)
+
+
+def _never_ran(flow: BaseFlow) -> str:
+    """Return the warning for a batch with steps that did not run; otherwise an empty string."""
+    from vgd_kernel.engine.planning.compile import compile_flow
+
+    plan = compile_flow(flow, flow.registry, {})
+    steps = {
+        id: node.config
+        for id, node in plan.nodes.items()
+        if node.config is not None and (node.config.spec.inputs or node.wires)  # not a comment
+    }
+    if plan.listeners() or not steps:
+        return ""
+    advice = "Add flow.run(wait=True) to the notebook."
+    ran = flow._outputs.ran
+    if not ran:
+        return f'The notebook builds the flow "{flow.name}" but never runs it. {advice}'
+    # output() has run a part; of the rest, only the steps that write or send are missed
+    missed = [id for id in steps if id in flow and id not in ran and changes_the_outside(steps[id])]
+    if not missed:
+        return ""
+    names = ", ".join(f'"{entry_name(flow.entry(id))}"' for id in missed)
+    return f'The notebook runs only a part of the flow "{flow.name}", not {names}. {advice}'
 
 
 async def _finish(live: LiveRun, history: RunHistory) -> str:
@@ -54,7 +102,7 @@ async def _finish(live: LiveRun, history: RunHistory) -> str:
             await run.idle(GRACE_S)
         else:
             await run.wait_started()
-            if not await run.idle(FINISH_S):
+            if not await run.idle(FINISH_S if run.has_time_limit else None):
                 return (
                     f'The flow "{name}" was still busy {FINISH_S:g} s after the last cell. '
                     "Call run.wait(None) to wait for it, or run.stop()."

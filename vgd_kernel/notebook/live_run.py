@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import atexit
 import contextlib
 import contextvars
 import itertools
@@ -12,29 +11,32 @@ import logging
 import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sized
+from concurrent import futures
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from types import TracebackType
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, Literal, Self
 from uuid import uuid4
 from weakref import WeakValueDictionary
 
-from vgd_kernel.app import check_flow, job_history, start_run
+from vgd_kernel.app import job_history, start_run
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.engine import Deployed, DeployKind, NodeCounters, Run, RunOptions
 from vgd_kernel.engine.debugging.buffers import BoundedBuffer
 from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.folder import RunFolder
-from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
+from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND, LiveFrames
 from vgd_kernel.engine.measurement.metrics import NodeMetrics
 from vgd_kernel.engine.reporting.verdict import Failure, Verdict
+from vgd_kernel.engine.scheduling.watchdog import is_unlimited_step_running
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.builder.symbols import NodeId, id_or_name
+from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
 from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of, with_pins
-from vgd_kernel.model.errors import FlowError, MessageError, UnknownNodeError
+from vgd_kernel.model.errors import FlowError, MessageError, RunFailedError, UnknownNodeError
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import entry_name
@@ -51,9 +53,17 @@ from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.live_debugger import LiveDebugger
 from vgd_kernel.notebook.loop import CALL_TIMEOUT_S, engine_loop
 from vgd_kernel.notebook.messages import Listener, Messages, payload_frame
+from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
+from vgd_kernel.notebook.run_errors import run_failed, with_traceback_of
+from vgd_kernel.notebook.run_warnings import (
+    WarningPrinter,
+    is_step_warning,
+    log_check_warnings,
+    print_failures,
+)
 from vgd_kernel.services.inspection import Inspection
-from vgd_kernel.services.inspection.node_data import NodeData, RetainedMessage
+from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.settings import whole_environment
@@ -63,13 +73,18 @@ if TYPE_CHECKING:
     import pandas as pd
 
     from vgd_kernel.assembled import ExtendedRun
+    from vgd_kernel.model.llm.questions import Question
+    from vgd_kernel.notebook.outputs import FlowOutputs
 else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
 
 _TIMED_FOR_MEDIAN = 20
 
-_IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
+IDLE_WAIT_S, _FIRST_VALUE_WAIT_S = 10.0, 120.0
 """How long `LiveRun.output` waits by default for an idle flow, and then for a first value."""
+
+_CANCEL_WAIT_S = 3.0
+"""How long `LiveRun.stop` waits for a canceled step that blocks the engine's thread."""
 
 _OUTPUT_REFRESH_S = 0.5
 """How often a run that a cell shows checks whether its verdict has changed."""
@@ -87,6 +102,9 @@ PostFrame = Callable[[dict[str, Any]], None]
 State = str | Path | Mapping[str, Any] | None
 """A file or folder that persists node state and context, or a snapshot to resume from."""
 
+Mode = Literal["live", "canvas", "job"]
+"""Who drives a run. With ``live``, code does, and the watchdog limits each step. A batch that the
+``canvas`` starts has no time limit. A ``job`` never has one, and ends when it is idle."""
 
 logger = logging.getLogger(__name__)
 
@@ -123,6 +141,10 @@ class LiveRun(ExtendedRun):
         self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
         self._warned_of_limit: set[str | None] = set()
         self._listeners: list[tuple[str | None, Listener]] = []
+        self._errors: dict[str, BaseException] = {}  # the first uncaught one of each node
+        self._keeps_last_frame = False
+        self._last_frame: dict[str, Any] | None = None  # for a canvas that opens after the end
+        self._flow_outputs: FlowOutputs | None = None  # set while a variable follows the canvas
         self._calls = Calls(document, run)
         self._calls.on_call = self._note_call
         run.observe(self._observe)
@@ -142,6 +164,7 @@ class LiveRun(ExtendedRun):
         pins: bool = True,
         keep_data: bool | None = None,
         services: Mapping[type, Any] | None = None,
+        mode: Mode = "live",
     ) -> LiveRun:
         """Start a copy of a document on the engine's thread; see `Flow.run`.
 
@@ -158,6 +181,18 @@ class LiveRun(ExtendedRun):
             events.append(event, event.msg if isinstance(event, DebugMessage) else None)
 
         inspector = inspection or Inspection()
+        errors: dict[str, BaseException] = {}
+
+        def keep_error(
+            id: str, author: str, error: str | BaseException, msg: Message | None, is_caught: bool
+        ) -> None:
+            if isinstance(error, BaseException) and not is_caught:
+                errors.setdefault(author, error)
+
+        def prepare(run: Run) -> None:
+            inspector.prepare(run)
+            run.observe_errors(keep_error)
+
         inspector.retention.policy = (
             "first" if keep_data is None else "all" if keep_data else "none"
         )
@@ -172,7 +207,7 @@ class LiveRun(ExtendedRun):
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(
-            name=name, strict=strict, observer=keep, prepare=inspector.prepare,
+            name=name, strict=strict, observer=keep, prepare=prepare,
             environment=resumed, snapshot=snapshot,
             services={
                 StepMemory: memory, AppendLog: appends, PinReader: PinReader(read_pin),
@@ -181,6 +216,7 @@ class LiveRun(ExtendedRun):
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
         frozen = FlowDocument(document.entries())
+        frozen._label_types = registry
         if path is not None and (before := _BY_STATE_FILE.get(path)):  # usually from the same cell
             before.stop()
         types = registry.copy()
@@ -188,6 +224,11 @@ class LiveRun(ExtendedRun):
         history = job_history(frozen, types)
         if history is not None and file is not None:
             history.facts["file"] = relative_path(file, history.run_folder)
+        if mode == "job":
+            job_services = {**options.services, EndsWhenIdle: EndsWhenIdle()}
+            options = replace(options, node_time_limit_s=None, services=job_services)
+        elif mode == "canvas" or history is not None:
+            options = replace(options, limits_batches=False)
         runnable = _runnable(frozen, types, pins=pins)
         starting = start_run(runnable, types, options, state=path, history=history)
         run = cls(
@@ -198,10 +239,13 @@ class LiveRun(ExtendedRun):
         )
         if path is not None:
             _BY_STATE_FILE[path] = run
-        run.part, run._registry, run._pins = part, types, pins
-        if history is not None and part is None:
+        run.part, run._registry, run._pins, run._errors = part, types, pins, errors
+        if mode == "job":  # the caller gets its failures and warnings from `_run_to_end`
+            if history is not None:
+                history.must_run = part is None
+        elif history is not None and part is None:
             job_flows.register(run, history)
-        if notebook_shell() is None:
+        if notebook_shell() is None and mode != "job":
             engine_loop().call(print_failures, run.engine)
             log_check_warnings(name, frozen, types)
         try:
@@ -217,7 +261,54 @@ class LiveRun(ExtendedRun):
     def _start_first_steps(self) -> None:
         """Start the steps to which no wire leads, once, unless the caller has sent a message."""
         if self._running and not self._was_sent_to:
-            engine_loop().call(self._run.start_first_steps)
+            engine_loop().post(self._run.start_first_steps)
+
+    def _run_to_end(self, timeout_s: float | None = None) -> None:
+        """Start what a job starts, print the warnings, and stop when the flow is idle.
+
+        Raises:
+            RunFailedError: A step has failed, or the run did not finish.
+        """
+        run, printer = self._run, WarningPrinter(self._run)
+
+        async def finish() -> list[Failure]:
+            for event in tuple(self._events):
+                printer.observe(event)
+            run.observe(printer.observe)
+            run.start_batch()
+            await run.wait_started()
+            await run.idle()
+            return [_unanswered(run, each) for each in run.shared_state.open_questions()]
+
+        deadline_s = None if timeout_s is None else time.monotonic() + timeout_s
+        try:
+            with Progress(run.options.name or "flow", unit="messages") as show:
+
+                def report_progress() -> None:
+                    printer.flush()
+                    show(self._received())
+                    if deadline_s is not None and time.monotonic() > deadline_s:
+                        raise RunFailedError(
+                            f"The steps did not finish within {timeout_s:g} s and were canceled. "
+                            "Omit timeout_s to wait for as long as they need."
+                        )
+
+                unanswered = engine_loop().watch(finish(), report_progress)
+        finally:
+            self._keeps_last_frame = True
+            self.stop()
+            printer.flush()
+        if failed := run.verdict(is_final=True).failures or unanswered:
+            raise run_failed(run, failed, self._errors)
+
+    def _follow(self, successor: LiveRun) -> None:
+        """Make this object another name for a later run, which the canvas has started.
+
+        The two share one set of attributes, so that every method, including those that features
+        add, acts on the later run.
+        """
+        successor._flow_outputs = self._flow_outputs
+        self.__dict__ = successor.__dict__
 
     @property
     def engine(self) -> Run:
@@ -251,15 +342,24 @@ class LiveRun(ExtendedRun):
             UnknownNodeError: The node does not exist or was skipped.
             MessageError: The flow was stopped.
         """
+        engine_loop().call(self._run.inject, *self._addressed(node, msg))
+
+    def _post(self, node: str, msg: Message | Any = None) -> None:
+        """Like `send`, but return at once, so that the canvas can still stop a step that blocks."""
+        engine_loop().post(self._run.inject, *self._addressed(node, msg))
+
+    def _addressed(self, node: str | NodeId, msg: Message | Any) -> tuple[str, Message]:
+        """Return the ID of a node that can take a message, and the message."""
         if not self._running:
             raise MessageError(STOPPED)
         self._was_sent_to = True
         id = self.document.find(node_values.resolve_name(self.document, node))["id"]
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
-        if reasons := engine_loop().call(self._run.reasons, id):
+        if reasons := self._run.reasons(id):
             raise UnknownNodeError(str(Fault.of_problem(reasons[0])))
-        engine_loop().call(self._run.inject, id, dict(msg or {}))
+        self._run.require_node(id)
+        return id, dict(msg or {})
 
     def call(
         self,
@@ -404,11 +504,11 @@ class LiveRun(ExtendedRun):
         # one ID, so that notebook nodes wait for all its messages
         begin = {"_msgid": uuid4().hex[:16]}
         upstream = nodes_of(self.document, node, "to")
-        steps = upstream.intersection(engine_loop().call(self._run.first_steps))
+        steps = upstream.intersection(self._run.first_steps())
         for id in sorted(steps.union(starts_of(self.document, upstream))):
             entry = self.document.entry(id)
             if pins_of(entry) is None or fires_on(entry, self.document, self._registry) != "start":
-                self.send(id, begin)
+                self._post(id, begin)
 
     def wait(self, timeout_s: Duration | None = 10.0) -> bool:
         """Wait until the flow is idle. Returns False if the timeout expires first.
@@ -428,7 +528,8 @@ class LiveRun(ExtendedRun):
             return engine_loop().watch(self._run.idle(timeout_s), lambda: show(self._received()))
 
     def _received(self) -> int:
-        return sum(node.received for node in self.counters().values())
+        # not on the engine's thread, which a step may be blocking
+        return sum(node.received for node in self._run.counters().values())
 
     def messages(self, node: str | NodeId | None = None) -> Messages:
         """Return the last 10,000 messages (up to 1 GiB) that reached a node, oldest first.
@@ -505,16 +606,16 @@ class LiveRun(ExtendedRun):
         *,
         number: int | None = None,
         message: bool = False,
-        timeout_s: Duration = _IDLE_WAIT_S,
+        timeout_s: Duration = IDLE_WAIT_S,
     ) -> Any:
         """Return the last value that a node sent, as it was before later nodes changed it.
 
-        This requires no setup or canvas. It also works after the run has stopped, until the flow is
-        run again. The value is a copy.
+        This requires no setup or canvas. It also works after the run has stopped, until code runs
+        the flow again. After *Run* on the canvas, it returns the new value. The value is a copy.
 
         Args:
-            node: The node ID or name. Use ``"INSTANCE/NODE"`` for a node in a subflow with several
-                instances.
+            node: The node ID, name or label. Use ``"INSTANCE/NODE"`` for a node in a subflow with
+                several instances.
             port: The output index, starting at 0. You can also pass ``node[1]`` as the node.
             number: The number of an earlier message to return instead, starting at 1.
             message: Return the whole message instead of its payload.
@@ -528,13 +629,9 @@ class LiveRun(ExtendedRun):
                 of `Flow.run`.
         """
         node, port = id_or_name(node), port or getattr(node, "port", 0)
-        data = self._node_data(node, timeout_s, lambda data: any(x.count for x in data.outputs))
-        name = node_values.name_in_errors(self.document, node)
-        retained = node_values.output_of(data, name, port, number)
-        if number is None and data.errors and data.errors[-1].time_s > retained.time_s:
-            text = f'Node "{name}" failed after it sent this value: {data.errors[-1].text}'
-            warnings.warn(text, stacklevel=2)
-        return _value_of(retained, whole=message)
+        document, data = self._data(node, "output", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.output_value(data, name, port, number, whole=message)
 
     def input(
         self,
@@ -543,7 +640,7 @@ class LiveRun(ExtendedRun):
         sender: str | NodeId | None = None,
         number: int | None = None,
         message: bool = False,
-        timeout_s: Duration = _IDLE_WAIT_S,
+        timeout_s: Duration = IDLE_WAIT_S,
     ) -> Any:
         """Return the last value that a node received; see `output`.
 
@@ -559,31 +656,71 @@ class LiveRun(ExtendedRun):
             FlowError: The node received nothing, or the value was not fully retained.
         """
         node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
-        data = self._node_data(node, timeout_s, lambda data: bool(data.inputs))
-        origin = sender and node_values.running_id(self.document, sender)
-        if origin and origin in self._run.containers:  # its messages come from the nodes inside
-            inner = (each.sender for each in data.inputs if each.sender.startswith(f"{origin}-"))
-            origin = next(inner, origin)
-        name = node_values.name_in_errors(self.document, node)
-        return _value_of(node_values.input_of(data, name, origin, number), whole=message)
+        document, data = self._data(node, "input", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.input_value(document, data, name, sender, number, whole=message)
 
-    def _node_data(
-        self, node: str, timeout_s: Duration, has_value: Callable[[NodeData], bool]
-    ) -> NodeData:
-        id = node_values.running_id(self.document, node_values.resolve_name(self.document, node))
+    def _data(self, node: str, side: Side, timeout_s: Duration) -> tuple[FlowDocument, NodeData]:
+        """Return a node's data, and the document in which to look up names."""
+        if self._flow_outputs is not None and self._lacks_result(node):
+            return self._flow_outputs.data(node, side, timeout_s)
+        data = self._node_data(node, side, timeout_s)
+        self._raise_if_blocked(node, side, data)
+        return self.document, data
+
+    def _lacks_result(self, node: str) -> bool:
+        """Return whether the canvas shows a result of the node that this run has not produced."""
+        retention = self.inspection.retention
+        if retention.run_id != self._run.id:
+            return True
+        try:
+            return retention.has_added(node_values.running_id(self.document, node))
+        except UnknownNodeError:  # it may have been added since
+            return True
+
+    def _raise_if_blocked(self, node: str, side: Side, data: NodeData) -> None:
+        """Raise the error of the step that kept a node from getting or sending a value."""
+        if node_values.has_value(data, side):
+            return
+        id = node_values.running_id(self.document, node)
+        if side == "output" and data.errors and (plan := self._run.plan_of(id)):
+            name = node_values.name_in_errors(self.document, node)
+            error = RunFailedError(
+                f'Node "{name}" has sent nothing. It failed: {data.errors[-1].text}'
+            )
+            error.nodes = (id,)
+            raise with_traceback_of(error, self._errors.get(id), plan.entry)
+        upstream = nodes_of(self.document, id, "to") - {id}
+        failed = [each for each in self.verdict().failures if each.node in upstream]
+        if failed and not data.inputs:
+            raise run_failed(self._run, failed, self._errors)
+
+    def _wait_for_results(self, timeout_s: Duration) -> bool:
+        """Wait as `output` does: by default, for as long as a batch without a time limit needs."""
+        is_unlimited = timeout_s == IDLE_WAIT_S and not self._run.has_time_limit
+        return self.wait(None if is_unlimited else timeout_s)
+
+    def _node_data(self, node: str, side: Side, timeout_s: Duration) -> NodeData:
+        id = node_values.running_id(self.document, node)
         name = node_values.name_in_errors(self.document, node)
         retention = self.inspection.retention
 
         def read() -> NodeData:
             if retention.run_id != self._run.id:
-                raise FlowError("The flow has run again since. Only its last run has data.")
+                raise FlowError(
+                    "The flow has run again since, and only its last run has data. Use "
+                    f'flow.{side}("{node}").'
+                )
             retention.renew()
             return node_values.data_of(retention, id, name)
 
+        def has_value(data: NodeData) -> bool:
+            return node_values.has_value(data, side)
+
         self._start_first_steps()
-        if not (self._running and to_seconds(timeout_s)) or self.wait(timeout_s):
+        if not (self._running and to_seconds(timeout_s)) or self._wait_for_results(timeout_s):
             return engine_loop().call(read)
-        deadline_s = time.monotonic() + _FIRST_VALUE_WAIT_S * (timeout_s == _IDLE_WAIT_S)
+        deadline_s = time.monotonic() + _FIRST_VALUE_WAIT_S * (timeout_s == IDLE_WAIT_S)
         advice = "Pass a larger timeout_s, or call run.wait(None) first."
         had_value = has_value(engine_loop().call(read))
         with Progress(self._run.options.name or "flow", unit="messages") as show:
@@ -591,7 +728,7 @@ class LiveRun(ExtendedRun):
                 data, is_late = engine_loop().call(read), time.monotonic() > deadline_s
                 if had_value or (is_late and has_value(data)):
                     text = f'The flow is still working, so node "{name}" may get a newer value.'
-                    warnings.warn(f"{text} {advice}", stacklevel=3)
+                    warnings.warn(f"{text} {advice}", stacklevel=4)
                     return data
                 if data.errors and not has_value(data):
                     break
@@ -665,7 +802,7 @@ class LiveRun(ExtendedRun):
         deployed = engine_loop().wait(
             self._run.deploy(runnable, kind), timeout_s=_start_limit_s(runnable)
         )
-        frozen._aliases = flow._aliases
+        frozen._aliases, frozen._label_types = flow._aliases, self._registry
         self.document = self._calls.document = frozen
         engine_loop().wait(self._run.wait_listening())
         return deployed
@@ -674,15 +811,33 @@ class LiveRun(ExtendedRun):
         """Stop the flow. Does nothing if it is already stopped."""
         if self._running:
             self._running = False
-            engine_loop().wait(self._stop())
+            if self._run.has_time_limit:
+                engine_loop().wait(self._stop())
+            else:
+                self._cancel_and_stop()
             self._end()
             if self._on_stop is not None:
                 self._on_stop()
+
+    def _cancel_and_stop(self) -> None:
+        """Stop a run whose step may block the engine's thread for as long as it likes."""
+        self._run.cancel_step()
+        stopping = engine_loop().begin(self._stop())
+        while not futures.wait([stopping], _CANCEL_WAIT_S).done:
+            if self._run.is_in_handler or is_unlimited_step_running():
+                logger.warning(
+                    "A step is in a call that cannot be interrupted, such as time.sleep(). The "
+                    'flow "%s" stops when that call returns, and other flows wait until then.',
+                    self._run.options.name or "flow",
+                )
+                return
+        stopping.result()
 
     async def astop(self) -> None:
         """The async version of `stop`."""
         if self._running:
             self._running = False
+            self._run.cancel_step()
             await engine_loop().join(self._stop())
             self._end()
             if self._on_stop is not None:
@@ -693,7 +848,14 @@ class LiveRun(ExtendedRun):
             listener(None)
 
     async def _stop(self) -> None:
+        if self._pump is not None:
+            await asyncio.sleep(0)  # if it was only just created, it must post its first frame
         self._calls.stop()
+        if self._keeps_last_frame and self.inspection.run is self._run:
+            frames = self.inspection.frames()
+            self._last_frame = self._whole_frame(frames)
+            self._last_frame["verdict"] = self._run.verdict().to_json()
+            frames.close()
         self.inspection.end(self._run)
         await self._run.stop()
         if self._output_task is not None:
@@ -712,20 +874,25 @@ class LiveRun(ExtendedRun):
             on_stop: Called on another thread after the last frame, however the run was stopped.
         """
         self._on_stop = on_stop
-        engine_loop().call(self._start_pump, post)
+        engine_loop().post(self._start_pump, post)
 
     def _start_pump(self, post: PostFrame) -> None:
         if self._pump is not None:
             self._pump.cancel()
         self._pump = asyncio.get_running_loop().create_task(self._post_frames(post))
 
+    def _whole_frame(self, frames: LiveFrames) -> dict[str, Any]:
+        """Return the state of all nodes, with the events and charts from before a canvas opened."""
+        frames.replay(self._events)
+        frame = frames.next_frame(whole=True)
+        assert frame is not None, "a whole frame is never omitted"
+        frame["events"] += [each.to_json() for each in self.inspection.retention.displays()]
+        return frame
+
     async def _post_frames(self, post: PostFrame) -> None:
         frames = self.inspection.frames()
-        frames.replay(self._events)  # the nodes started before the canvas subscribed
         try:
-            frame = frames.next_frame(whole=True)
-            if frame is not None:  # with the charts that were drawn before the canvas opened
-                frame["events"] += [each.to_json() for each in self.inspection.retention.displays()]
+            frame: dict[str, Any] | None = self._whole_frame(frames)
             shown: Verdict | None = None
             for number in itertools.count():
                 # a verdict looks at every node, so a busy or quiet run gets one a second
@@ -865,12 +1032,14 @@ def _median(node: NodeMetrics) -> str:
     return f"{node.p50_us:,.0f} µs" if node.timed >= _TIMED_FOR_MEDIAN else ""
 
 
-def _value_of(retained: RetainedMessage, *, whole: bool) -> Any:
-    if retained.is_shared:
-        text = "This value holds an object that was not copied, so later nodes may have changed it."
-        warnings.warn(text, stacklevel=3)
-    msg = node_values.own_copy(retained)
-    return msg if whole else msg.get("payload")
+def _unanswered(run: Run, question: Question) -> Failure:
+    plan = run.plan_of(question.node)
+    name = entry_name(plan.entry) if plan else question.node
+    text = (
+        f'Node "{name}" is waiting for an answer to {question.text!r:.200}. Use flow.run() '
+        "without wait, and answer with run.answer()."
+    )
+    return Failure("waiting", question.node, text)
 
 
 def _start_limit_s(document: FlowDocument) -> float | None:
@@ -882,48 +1051,3 @@ def _runnable(document: FlowDocument, registry: Registry, *, pins: bool) -> Flow
     usable = with_usable_pins(document, pins=pins)
     report_pins(usable)
     return with_pins(usable, registry)
-
-
-def log_check_warnings(name: str, document: FlowDocument, registry: Registry) -> None:
-    """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
-    kinds = (registry.get(str(entry["type"])) for entry in document)
-    if any(kind is not None and kind.spec.step for kind in kinds):
-        for problem in check_flow(document, registry):
-            if problem.severity == "warning" and problem.code == "config":
-                logger.warning('Warning in flow "%s": %s', name or "flow", problem)
-
-
-def is_step_warning(run: Run, record: LogRecord) -> bool:
-    """Return whether a workflow step has logged a warning, such as that it was reused."""
-    plan = run.plan_of(record.node) if record.level == "warn" else None
-    return bool(plan and plan.config and plan.config.spec.step)
-
-
-def print_failures(run: Run) -> None:
-    """Log a warning for each skipped node now, and later for a node's first unhandled error.
-
-    A script has no canvas or cell output to show them.
-
-    The warnings of workflow steps, such as a misspelled parameter, are logged too. Python prints
-    them to standard error unless the program has configured logging.
-    """
-
-    def warn(failure: Failure) -> None:
-        logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
-
-    def observe(event: Event) -> None:
-        if isinstance(event, LogRecord) and (
-            run.unhandled.records.get(event.node) is event or is_step_warning(run, event)
-        ):
-            warn(Failure.of_error(event))
-
-    def warn_if_busy() -> None:
-        if run.is_batch and not run.is_idle:
-            text = "The program ended before the run did. Call run.wait(None) to wait for it."
-            logger.warning('Warning in flow "%s": %s', run.options.name or "flow", text)
-
-    atexit.register(warn_if_busy)
-    run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
-    for failure in run.verdict().failures:
-        warn(failure)
-    run.observe(observe)

@@ -10,6 +10,7 @@ from concurrent import futures
 from functools import cache
 from typing import Any, TypeVar
 
+from vgd_kernel.engine.scheduling.watchdog import is_unlimited_step_running
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import thread_directory
 
@@ -18,7 +19,8 @@ ResultT = TypeVar("ResultT")
 logger = logging.getLogger(__name__)
 
 CALL_TIMEOUT_S = 60.0
-"""The timeout for the engine's thread. A blocking node is interrupted sooner (30 s)."""
+"""The timeout for the engine's thread. A blocking node is interrupted sooner (30 s), and a step
+without a time limit extends it."""
 
 
 PROGRESS_S = 0.2
@@ -48,8 +50,12 @@ class EngineLoop:
         Raises:
             PlatformError: Called on the loop's own thread, or the loop did not answer in time.
         """
-        future = self._begin(work)
+        future = self.begin(work)
         try:
+            if timeout_s == CALL_TIMEOUT_S:
+                while not futures.wait([future], timeout_s).done and is_unlimited_step_running():
+                    pass
+                return future.result(PROGRESS_S)
             return future.result(timeout_s)
         except TimeoutError:
             future.cancel()
@@ -65,7 +71,7 @@ class EngineLoop:
             work: The coroutine, which must finish by itself.
             on_tick: Called on the caller's thread every `PROGRESS_S` while the work runs.
         """
-        future = self._begin(work)
+        future = self.begin(work)
         try:
             while not futures.wait([future], PROGRESS_S).done:
                 on_tick()
@@ -73,7 +79,8 @@ class EngineLoop:
             future.cancel()
         return future.result()
 
-    def _begin(self, work: Coroutine[Any, Any, ResultT]) -> futures.Future[ResultT]:
+    def begin(self, work: Coroutine[Any, Any, ResultT]) -> futures.Future[ResultT]:
+        """Start a coroutine on the loop, for a caller that will wait for it."""
         if threading.current_thread() is self._thread:
             work.close()
             raise PlatformError(
@@ -98,6 +105,17 @@ class EngineLoop:
             return function(*args)
 
         return self.wait(work())
+
+    def post(self, function: Callable[..., object], *args: Any) -> None:
+        """Like `call`, and in order with it, but without waiting: a step may block the loop."""
+
+        async def work() -> None:
+            try:
+                function(*args)
+            except Exception:  # nobody waits for the result
+                logger.exception("A call on the thread of all flows failed")
+
+        self._submit(work())
 
 
 @cache

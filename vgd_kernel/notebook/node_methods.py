@@ -74,7 +74,7 @@ def method_names(registry: Registry, owner: type, *, chained: bool) -> dict[str,
 
 def type_of(registry: Registry, name: str, *, chained: bool) -> str | None:
     """Return the type that a method of a flow, or (``chained``) of a node, adds; else None."""
-    if name == AFTER and not chained:
+    if name == ("output" if chained else AFTER):  # see `unless_node_type`
         return foreign_type_of_method(registry, name)
     if name.startswith("_") or name in (NODE_ATTRIBUTES if chained else FLOW_ATTRIBUTES):
         return None
@@ -228,18 +228,19 @@ class _UnlessNodeType:
     def __init__(self, method: Callable[..., Any]) -> None:
         self.__func__ = method
 
-    def __get__(self, flow: Flow | None, owner: type | None = None) -> Any:
+    def __get__(self, receiver: Flow | NodeRef | None, owner: type | None = None) -> Any:
         from vgd_kernel.notebook.node_ref import NodeRef
 
         name = self.__func__.__name__
-        node_type = None if flow is None else foreign_type_of_method(flow.registry, name)
-        if node_type is None:
-            return self.__func__.__get__(flow, owner)
-        return node_method(flow, name, node_type, NodeRef)
+        if receiver is not None:
+            flow = receiver.flow if isinstance(receiver, NodeRef) else receiver
+            if (node_type := foreign_type_of_method(flow.registry, name)) is not None:
+                return node_method(receiver, name, node_type, NodeRef)
+        return self.__func__.__get__(receiver, owner)
 
 
 def unless_node_type(method: MethodT) -> MethodT:
-    """Let a user's node type keep its method name, which a later release gave to a flow method."""
+    """Let a user's node type keep its method name, which a later release gave to a built-in one."""
     return cast("MethodT", _UnlessNodeType(method))
 
 

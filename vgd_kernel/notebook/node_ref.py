@@ -164,6 +164,14 @@ class NodeRef(_Chain, NodeId):
         """Remove the node and its wires."""
         self.flow.remove(self.id)
 
+    @node_methods.unless_node_type
+    def output(self, **options: Any) -> Any:
+        """Return the node's result, and run the steps that lead to it if it has none yet.
+
+        A table is a pandas DataFrame. For the options, see `Flow.output`.
+        """
+        return self.flow.output(self, **options)
+
     def __getitem__(self, port: int) -> NodeRef:
         """Return the node with another output port, for `node[1] >> other`."""
         return NodeRef(self.flow, self.id, port)

@@ -1,6 +1,6 @@
 """Implements ``run.output`` and ``run.input``, and generates cell code that calls them.
 
-Call these on the engine's thread. They return exactly what was sent, or raise an error.
+They return exactly what was sent, or raise an error. Read a `Retention` on the engine's thread.
 """
 
 from __future__ import annotations
@@ -9,8 +9,9 @@ import json
 import keyword
 import re
 import sys
+import warnings
 from collections.abc import Container, Sequence
-from typing import Any
+from typing import Any, Literal
 
 from vgd_kernel.model import FlowDocument, Message
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
@@ -20,6 +21,8 @@ from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
 from vgd_kernel.services.inspection.snapshots import Snapshot
+
+Side = Literal["input", "output"]
 
 _KEEP_ALL = "Run the flow again with flow.run(keep_data=True)."
 
@@ -39,7 +42,7 @@ def running_id(document: FlowDocument, node: str) -> str:
     Raises:
         UnknownNodeError: There is no such node, or its subflow is used several times.
     """
-    paths = _paths(document)
+    node, paths = resolve_name(document, node), _paths(document)
     if node in paths:
         return node
     matches = [
@@ -107,6 +110,51 @@ def data_of(retention: Retention, id: str, name: str) -> NodeData:
     if data is None or not retention.is_of_last_run(id):
         raise FlowError(f'Node "{name}" was not part of this run.')
     return data
+
+
+def has_value(data: NodeData, side: Side) -> bool:
+    """Return whether a node has received a message, or has sent one."""
+    return any(port.count for port in (data.inputs if side == "input" else data.outputs))
+
+
+def has_run(data: NodeData) -> bool:
+    return has_value(data, "input") or has_value(data, "output") or bool(data.errors)
+
+
+def output_value(data: NodeData, name: str, port: int, number: int | None, *, whole: bool) -> Any:
+    """Return a copy of the payload that a node sent, or of the ``whole`` message."""
+    retained = output_of(data, name, port, number)
+    if number is None and data.errors and data.errors[-1].time_s > retained.time_s:
+        text = f'Node "{name}" failed after it sent this value: {data.errors[-1].text}'
+        warnings.warn(text, stacklevel=3)
+    return _value_of(retained, whole=whole)
+
+
+def input_value(
+    document: FlowDocument,
+    data: NodeData,
+    name: str,
+    sender: str | None,
+    number: int | None,
+    *,
+    whole: bool,
+) -> Any:
+    """Return a copy of the payload that a node received, or of the ``whole`` message."""
+    origin = sender and running_id(document, sender)
+    paths = _paths(document)
+    if origin in paths and document.entry(paths[origin][-1])["type"].startswith(SUBFLOW_PREFIX):
+        # the messages of an instance come from the nodes inside it
+        inner = (each.sender for each in data.inputs if each.sender.startswith(f"{origin}-"))
+        origin = next(inner, origin)
+    return _value_of(input_of(data, name, origin, number), whole=whole)
+
+
+def _value_of(retained: RetainedMessage, *, whole: bool) -> Any:
+    if retained.is_shared:
+        text = "This value holds an object that was not copied, so later nodes may have changed it."
+        warnings.warn(text, stacklevel=4)
+    msg = own_copy(retained)
+    return msg if whole else msg.get("payload")
 
 
 def output_of(data: NodeData, name: str, port: int, number: int | None) -> RetainedMessage:

@@ -61,6 +61,8 @@ class Continuation:
 
     def run(self, *, is_full: bool) -> None:
         """Run the flow. Unless ``is_full``, steps reuse their results from an unfinished run."""
+        if (live := self._flow.live) is not None and live.engine.is_in_handler:
+            live.stop()  # its step may block the engine's thread for a long time
         latest = _BY_CELL.get(self._key, self)
         if self._last or latest._flow._cell == self._flow._cell:  # it is another flow of the name
             latest = self
@@ -72,12 +74,12 @@ class Continuation:
         memory.continued_s = latest._began_s if is_unfinished and not is_full else None
         memory.oldest_s = time.time() if is_full else 0.0
         try:
-            run = self._flow._start(self._flow, reuses=not is_full)
+            run = self._flow._start(self._flow, reuses=not is_full, mode="canvas")
         finally:
             memory.continued_s, memory.oldest_s = None, 0.0
         run._start_first_steps()
-        if len(pressed) == 1 and engine_loop().call(run.engine.plan_of, pressed[0]):
-            run.send(pressed[0], {"_msgid": run.engine.id[:16]})  # of several, the user chooses
+        if len(pressed) == 1 and run.engine.plan_of(pressed[0]):
+            run._post(pressed[0], {"_msgid": run.engine.id[:16]})  # of several, the user chooses
 
 
 def _is_step(run: Run, id: str) -> bool:

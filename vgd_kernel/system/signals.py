@@ -136,8 +136,11 @@ def _on_tick(number: int, frame: object) -> None:
     """Do nothing; entering a function lets threads switch and pending exceptions be raised."""
 
 
-def on_stop_request(stop: Callable[[], None]) -> None:
-    """Call a function on the loop at Ctrl+C and SIGTERM. The main thread must run the loop."""
+def on_stop_request(stop: Callable[[], None], *, at_once: Callable[[], None] | None = None) -> None:
+    """Call a function on the loop at Ctrl+C and SIGTERM. The main thread must run the loop.
+
+    ``at_once`` is called in the signal handler, even if something blocks the loop.
+    """
     import asyncio  # sandboxed processes need this module, but no event loop
 
     loop = asyncio.get_running_loop()
@@ -145,6 +148,8 @@ def on_stop_request(stop: Callable[[], None]) -> None:
     def request_stop(*_: object) -> None:
         if loop.is_closed():
             raise KeyboardInterrupt
+        if at_once is not None:
+            at_once()
         loop.call_soon_threadsafe(stop)
 
     def wake() -> None:  # a selector loop on Windows sleeps through signals
@@ -156,3 +161,6 @@ def on_stop_request(stop: Callable[[], None]) -> None:
         except NotImplementedError:
             handle_signal(number, request_stop)
             wake()
+        else:
+            if at_once is not None:  # the loop still learns of the signal, from its wakeup socket
+                handle_signal(number, lambda *_: at_once())

@@ -86,6 +86,7 @@ class FakeContext(CooperationMixin):
         self.name, self.label = name, name or id
         self.flow_id = "tab"
         self.run_id = self.run_name = "run"
+        self.has_time_limit = True
         self.only_receiver: Callable[[Message], Any] | None = None
         self.completion_heard = True
         self.status_heard = False

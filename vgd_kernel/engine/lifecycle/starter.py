@@ -41,7 +41,7 @@ from vgd_kernel.engine.scheduling.timers import run_timer
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_error
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
-from vgd_kernel.model.document.step_settings import refused_setting
+from vgd_kernel.model.document.step_settings import refused_setting, waiting_graph_steps
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.message import UNDEFINED, Message
@@ -245,6 +245,8 @@ class Starter:
             cause = "This node runs in Node-RED's runtime, where it can neither wait nor retry"
             action = "Remove the setting. To wait, put it on a change node before this one."
             raise NodeConfigError((refused_setting(plan.entry, key, cause, action),))
+        if plan.settings.wait and (problem := waiting_graph_steps(components.plan.flow).get(node.id)):
+            raise NodeConfigError((problem,))
         if plan.settings.retries or plan.may_wait:
             node.resumed = resumed = self._scheduler.inbox()
             if plan.settings.retries:

@@ -5,7 +5,7 @@ second, one daemon thread per process checks the position of each running slice'
 no cost to the hot path. If it has not moved for the time limit, one handler has been running
 throughout, and an exception is raised in its thread. The same happens to a handler that fills the
 queue without returning between two checks. Handlers that always return, such as the csv node's,
-have no time limit.
+have no time limit. A run without a time limit uses the same mechanism to cancel its handler.
 
 The exception must hit only that handler, which two facts guarantee. A thread releases the GIL and
 receives asynchronous exceptions at the same bytecode points (or releases it inside a C call, and
@@ -55,6 +55,9 @@ STALL_S = 1.0
 """A longer gap between checks means that a call held the GIL. That call has finished, and may have
 been another thread's, so the handler gets this much extra time, once, to return."""
 
+CLEANUP_S = 10.0
+"""The time that a canceled handler has for its ``finally`` blocks, before another interruption."""
+
 TURN_S = 0.1
 """The CPU time after which other threads get to run, whatever the main thread is doing."""
 
@@ -79,6 +82,7 @@ class Watch:
     Attributes:
         may_last: Returns whether a target always returns, and so has no time limit.
         flooded: The most recently interrupted handler had filled the queue.
+        is_canceled: `cancel` was called, so an interruption is no error of the node.
     """
 
     def __init__(
@@ -92,7 +96,7 @@ class Watch:
         self.limit_s = limit_s
         self.queue = queue
         self.max_entries = max_entries
-        self.flooded = False
+        self.flooded = self.is_canceled = False
         self.may_last: Callable[[Any], bool] = lambda target: False
         self.entries: Any = None
         self.running: list[int] = []
@@ -116,6 +120,12 @@ class Watch:
     def close(self) -> None:
         _watchdog.remove(self)
 
+    def cancel(self) -> None:
+        """Interrupt the next handler that is seen to block, if there is no limit. Thread-safe."""
+        if self.limit_s is None:
+            self.is_canceled = True
+            self.limit_s = MAX_CHECK_S
+
     def poll(self, now_s: float) -> None:
         """Interrupt the handler that runs for longer than the limit (called by the watchdog)."""
         entries, seen = self.entries, self._seen
@@ -130,6 +140,8 @@ class Watch:
         elif self._floods(now_s) or self._is_late(now_s, place[1]):
             self.flooded = self._floods(now_s)
             self._since_s, self._again_s = now_s, now_s + AGAIN_S
+            if self.is_canceled:
+                self.limit_s = CLEANUP_S
             # compare and raise in C; see the module docstring
             still = map(operator.eq, map(operator.call, (entries.__reduce__,)), (place[1],))
             if list(map(_set_exception, compress(self.running, still), (Interrupted,))):
@@ -173,6 +185,10 @@ class _Watchdog:
             if self._tick is None and threading.current_thread() is threading.main_thread():
                 self._tick = start_cpu_ticks(TURN_S)
 
+    def has_unlimited_handler(self) -> bool:
+        with self._lock:
+            return any(watch.running and watch.limit_s is None for watch in self._watches)
+
     def reach_main_thread(self) -> None:
         """Make the main thread receive its exception now, even in a blocking call."""
         if (tick := self._tick) is not None:
@@ -211,3 +227,8 @@ class _Watchdog:
 
 
 _watchdog = _Watchdog()
+
+
+def is_unlimited_step_running() -> bool:
+    """Return whether a handler that may take as long as it needs is running in this process."""
+    return _watchdog.has_unlimited_handler()

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.model.errors import FlowError
@@ -21,6 +21,10 @@ Purpose = Literal["passage", "question", "prompt"]
 AskModel = Callable[[Purpose, Sequence[str]], Awaitable[list[Any]]]
 """Returns a result per string: the bytes of a float32 vector, or the response to a prompt."""
 
+_MOST_ROWS = 2_000_000_000
+_LONGEST_S = 2_000_000.0
+"""No practical limits. Drivers count rows and milliseconds in 32 bits."""
+
 _DIALECTS = {"postgres": "postgresql", "mariadb": "mysql"}
 _ADDRESS = re.compile(r"[\w+]+://(?:.*@)?([^/?@]*)")
 _PLAIN_POSTGRESQL = re.compile(
@@ -28,6 +32,12 @@ _PLAIN_POSTGRESQL = re.compile(
     r"(?::(?P<port>[0-9]{1,5}))?(?:/[\w.-]*)?(?:\?sslmode=[a-z-]+)?"
 )
 """Other options and drivers can name files and further hosts."""
+
+
+NO_COLUMNS = (
+    'The incoming table is empty and has no columns. Name them with a "select columns" step before '
+    "this node."
+)
 
 
 class SqlError(FlowError):
@@ -85,6 +95,18 @@ class Database:
     zone: str = ""
     source_types: tuple[tuple[str, str], ...] = ()
     is_resumed: bool = False
+
+    def without_default_limits(self) -> Database:
+        """Return the settings for a step that may take as long as it needs.
+
+        A flow file stores every field, so a limit that equals its default counts as unset.
+        """
+        lifted, defaults = self, Database()
+        if self.max_rows == defaults.max_rows:
+            lifted = replace(lifted, max_rows=_MOST_ROWS)
+        if self.timeout_s == defaults.timeout_s:
+            lifted = replace(lifted, timeout_s=_LONGEST_S)
+        return lifted
 
     @property
     def address(self) -> str:

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from typing import Any, Generic, NoReturn, TypeVar
 
 from vgd_kernel.model.document.canonical import canonical_value
-from vgd_kernel.model.errors import FlowError, short_traceback
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.units.times import exact_duration
 
 ResultT = TypeVar("ResultT")
@@ -25,10 +25,6 @@ _BINDING = {
 
 class NodeArgumentError(FlowError, TypeError):
     """A node method or an expression got an argument that it cannot use."""
-
-    def _render_traceback_(self) -> list[str]:
-        message, *place = short_traceback(self)
-        return [f"{type(self).__name__}: {message}", *place]
 
 
 class NodeId:

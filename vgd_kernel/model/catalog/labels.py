@@ -74,6 +74,13 @@ def node_label(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
     return f"{label}{first_of(spec.marks, raw)}"
 
 
+def labels_of(entry: Mapping[str, Any], cls: type[Node] | None) -> set[str]:
+    """Return the texts by which users know a node: on the canvas, without its mark, in errors."""
+    label = node_label(entry, cls)
+    mark = first_of(cls.spec.marks, {**_defaults(cls), **entry}) if cls else ""
+    return {label, label.removesuffix(mark), reported_name(entry, cls)}
+
+
 def reported_name(entry: Mapping[str, Any], cls: type[Node] | None) -> str:
     """Return a node's name in errors and logs: its label on the canvas.
 

@@ -40,13 +40,10 @@ def part_of(document: FlowDocument, node: str, part: Part) -> FlowDocument:
 def nodes_of(document: FlowDocument, node: str, part: Part) -> set[str]:
     if part == "this":
         return {node}
-    onward = _successors(document)
     if part == "from":
+        onward = _successors(document)
         return set(reachable([node], lambda id: onward.get(id, ())))
-    backward: dict[str, set[str]] = {}
-    for source, targets in onward.items():
-        for target in targets:
-            backward.setdefault(target, set()).add(source)
+    backward = predecessors_of(document)
     pinned = {entry["id"] for entry in document if pins_of(entry) is not None}
     return set(reachable([node], lambda id: () if id in pinned else backward.get(id, ())))
 
@@ -59,6 +56,15 @@ def starts_of(document: FlowDocument, nodes: Iterable[str]) -> list[str]:
         if pins_of(entry) is not None or entry["type"] == "inject":
             starts.append(id)
     return sorted(starts)
+
+
+def predecessors_of(document: FlowDocument) -> dict[str, set[str]]:
+    """Return the nodes whose wires or links lead to each node, by ID."""
+    backward: dict[str, set[str]] = {}
+    for source, targets in _successors(document).items():
+        for target in targets:
+            backward.setdefault(target, set()).add(source)
+    return backward
 
 
 def _successors(document: FlowDocument) -> dict[str, set[str]]:

@@ -58,7 +58,9 @@ class Heavy:
         call: Call
         match run_in:
             case "thread":
-                call = partial(self._pool.in_thread, folder.wrap(work))
+                # nothing else would end a step that has no time limit
+                interrupts = not platform(ctx).has_time_limit
+                call = partial(self._pool.in_thread, folder.wrap(work), interrupts=interrupts)
             case "process":
                 packed = folder.portable(_packed(work), is_remote=False)
                 call = _without_requests(partial(self._pool.in_process, packed, folder=folder))

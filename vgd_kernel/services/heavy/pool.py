@@ -49,9 +49,7 @@ class Pool:
             for process in self._processes.difference(self._idle):
                 process.interrupt()
             for thread in tuple(self._busy_threads):
-                ctypes.pythonapi.PyThreadState_SetAsyncExc(
-                    ctypes.c_ulong(thread), ctypes.py_object(KeyboardInterrupt)
-                )
+                _interrupt_thread(thread)
         await asyncio.gather(*map(asyncio.wrap_future, running), return_exceptions=True)
 
     def open(self) -> None:
@@ -78,17 +76,31 @@ class Pool:
         for process in processes:
             await asyncio.to_thread(process.close)
 
-    async def in_thread(self, work: Work, value: Any) -> Any:
-        """Run a function in a thread. Canceling discards its result."""
-        return await self._submit(self._perform, work, value)
+    async def in_thread(self, work: Work, value: Any, *, interrupts: bool = False) -> Any:
+        """Run a function in a thread. Canceling discards its result.
 
-    def _perform(self, work: Work, value: Any) -> Any:
-        self._busy_threads.add(threading.get_ident())
+        With ``interrupts``, canceling also raises `KeyboardInterrupt` in the function.
+        """
+        held: list[int] = []
+        try:
+            return await self._submit(self._perform, work, value, held)
+        except asyncio.CancelledError:
+            with self._lock:
+                if interrupts and held and not self._is_interrupted:
+                    _interrupt_thread(held[0])
+            raise
+
+    def _perform(self, work: Work, value: Any, held: list[int]) -> Any:
+        """Run work in this thread, whose ID is in the list ``held`` during the call."""
+        thread = threading.get_ident()
+        self._busy_threads.add(thread)
+        held.append(thread)
         try:
             return perform(work, value)
         finally:
             with self._lock:
-                self._busy_threads.discard(threading.get_ident())
+                held.clear()
+                self._busy_threads.discard(thread)
 
     async def in_process(self, work: bytes, value: Any, folder: FlowFolder = NO_FOLDER) -> Any:
         """Run a pickled function in a process. Canceling kills the process.
@@ -132,6 +144,12 @@ class Pool:
                     self._processes.discard(process)
             if is_pooled and process.has_ended:
                 process.close()
+
+
+def _interrupt_thread(thread: int) -> None:
+    ctypes.pythonapi.PyThreadState_SetAsyncExc(
+        ctypes.c_ulong(thread), ctypes.py_object(KeyboardInterrupt)
+    )
 
 
 def make_sleep_interruptible() -> None:

@@ -165,6 +165,7 @@ class Retention:
         self.run_id = ""
         self.complete: set[str] = set()
         self._nodes = _Nodes()
+        self._added: dict[str, NodeData] = {}
         self._containers: Mapping[str, Container] = {}
         self._memory = _Memory()
         self._run: Run | None = None
@@ -174,13 +175,22 @@ class Retention:
 
     def node_data(self, node: str, /) -> NodeData | None:
         """Return what a node received and sent, or None if nothing is known of it."""
-        if self.policy == "none":
+        if self.policy == "none" and node not in self._added:
             return NodeData(note="Nothing is retained: the run was started with keep_data=False.")
         containers = self._run.containers if self._run else self._containers
+        if node in self._added:
+            return self._added[node]
         return with_subflow_outputs(self._nodes, containers, node)
 
     def is_of_last_run(self, node: str) -> bool:
-        return node in self._nodes and not self._nodes[node].is_earlier
+        return node in self._nodes and not self._nodes[node].is_earlier and node not in self._added
+
+    def has_added(self, node: str) -> bool:
+        return node in self._added
+
+    def add_results(self, results: Mapping[str, NodeData]) -> None:
+        """Show the data of nodes that ran beside the flow's runs, until they run in one."""
+        self._added.update(results)
 
     def displays(self) -> list[Displayed]:
         """Return what each node of the last run displayed last."""
@@ -192,6 +202,7 @@ class Retention:
         """Attach to a run before its nodes start."""
         self._stop()
         self._run, self.run_id = run, run.id
+        self._added = {id: data for id, data in self._added.items() if run.plan_of(id) is None}
         for id, log in tuple(self._nodes.items()):
             log.is_earlier = True
             if run.plan_of(id) is not None or self.policy == "none":
@@ -275,6 +286,9 @@ class Retention:
     def keep(self, tap: Tap, msgs: Sequence[Message], /) -> None:
         """Copy the last of the messages."""
         count, receivers = tap.state()
+        if self._added:
+            for id in (tap.id, *receivers):
+                self._added.pop(id, None)
         most = 1_000 * MAX_MESSAGES if tap.id in self.complete else MAX_MESSAGES
         records, last = self._nodes[tap.id].ports[tap], msgs[-most:]
         for number, msg in enumerate(last, count - len(last) + 1):

@@ -15,7 +15,7 @@ import shutil
 import signal
 import threading
 from collections import Counter
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -38,7 +38,6 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results, unmasked
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
-from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.llm.tools import shortened
 from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.runtime.append_log import AppendLog, add_warning
@@ -97,7 +96,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     watcher = _Watcher(folder)
     directory = RunFolder(Path.cwd(), checks_inputs=True)  # the process is in the flow's folder
     services: dict[type, Any] = {Policy: read_settings(Path.cwd()).sandbox.policy("jobs")}
-    if retry or not float(values.get("run_for_s") or 0):
+    ends_when_idle = retry is not None or not float(values.get("run_for_s") or 0)
+    if ends_when_idle:
         services[EndsWhenIdle] = EndsWhenIdle()
     is_new = NEW_RUN_VARIABLE in whole_environment()
     services[AppendLog] = AppendLog.of_job(folder / APPENDS, is_strict=not is_new)
@@ -105,7 +105,11 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         from vgd_kernel.features.jobs.running.environments import fixed_environment
 
         services[PythonEnvironments] = fixed_environment(Path(task["bundle"]))
-    options = RunOptions(name=file.name, observer=watcher, folder=directory, services=services)
+    options = RunOptions(
+        name=file.name, observer=watcher, folder=directory, services=services, limits_batches=False
+    )
+    if ends_when_idle:  # the job's own timeout ends a step that hangs
+        options = replace(options, node_time_limit_s=None)
     if retry is not None:
         document, options = retry.silenced(document), replace(options, snapshot=retry.snapshot())
     runner = asyncio.Runner()
@@ -253,7 +257,7 @@ async def _run(
         # a step joins new messages with stored ones only if they have the same ID
         earlier = history.retried.index if history.retried else {}
         msgid = history.facts["start_id"] = earlier.get("start_id") or run.id[:16]
-        _trigger_injects(run, document, msgid, values.get("payload"), starts)
+        run.start_batch(msgid, values.get("payload"), only=starts)
         seconds = float(values.get("run_for_s") or 0) if retry is None else 0
         is_final = retry is None and (not seconds or run.is_batch)  # a retry may reuse everything
         history.must_run = is_final
@@ -274,31 +278,6 @@ async def _run(
             f"{questions[0].text!r:.200}. A job cannot wait for a person; deploy the flow instead."
         )
     return verdict
-
-
-def _trigger_injects(
-    run: Run, document: FlowDocument, msgid: str, payload: Any, only: Collection[str] | None
-) -> None:
-    """Trigger all inject nodes and first steps with one message id, so that steps can join them.
-
-    A payload also goes to the other nodes with a button that nothing else would start. A retry
-    presses ``only`` those at which it starts.
-    """
-    properties = {} if payload is None else {"payload": payload}
-    wired = {target for entry in document for _, target in wires_of(entry)}
-    first_steps = run.first_steps()
-    for entry in document:
-        plan = run.plan_of(entry["id"])
-        if plan is None or plan.config is None or (only is not None and plan.id not in only):
-            continue
-        if plan.type == "inject":
-            is_pressed = not entry.get("once")
-        else:
-            waits = plan.id not in wired and plan.config.fires_on() == "input"
-            is_pressed = bool(properties) and waits and plan.config.spec.button == "press"
-        if is_pressed and plan.id not in first_steps:
-            run.inject(plan.id, {"_msgid": msgid, **properties})
-    run.start_first_steps({"_msgid": msgid, **properties}, only=only)
 
 
 async def _report_progress(run: Run, watcher: _Watcher, reports: ParentChannel) -> None:

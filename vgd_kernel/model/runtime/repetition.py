@@ -1,0 +1,29 @@
+"""Decides whether a node of a type can run a second time without harm."""
+
+from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
+from vgd_kernel.model.node import BUILTIN_MODULES, Node
+
+_RUNS_CODE = frozenset({"function", "link call", *PYTHON_TYPES})
+
+
+def only_computes(kind: type[Node]) -> bool:
+    """Return whether a node only computes its output from its input."""
+    spec = kind.spec
+    runs_code = spec.type in _RUNS_CODE or spec.category in ("ai", "agents", "network")
+    is_builtin = kind.__module__.startswith(BUILTIN_MODULES)
+    return is_builtin and spec.reaches == "nothing" and not runs_code
+
+
+def is_repeatable(kind: type[Node]) -> bool:
+    """Return whether a node only computes, or declares that it may run again."""
+    return only_computes(kind) or kind.is_repeatable
+
+
+def changes_the_outside(config: Node) -> bool:
+    """Return whether a node writes or sends. The user's own code counts as a calculation."""
+    if (writes := getattr(config, "writes", None)) is not None:
+        return bool(writes())
+    if config.spec.reaches in ("", "nothing"):
+        return False
+    is_reader = type(config).is_repeatable and not config.spec.reaches_if
+    return not is_reader

@@ -1,0 +1,103 @@
+"""Prints the warnings of a run for a caller that has no canvas to show them."""
+
+from __future__ import annotations
+
+import atexit
+import logging
+from collections import deque
+from collections.abc import Iterable
+
+from vgd_kernel.app import check_flow
+from vgd_kernel.engine import Run
+from vgd_kernel.engine.reporting.verdict import Failure
+from vgd_kernel.model import FlowDocument, Registry
+from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.telemetry.events import Event, LogRecord
+
+logger = logging.getLogger("vgd_kernel.notebook.live_run")  # programs filter by this name
+
+MAX_WARNINGS = 20
+"""The number of different warnings that are printed for one node."""
+
+
+class WarningPrinter:
+    """Prints each warning of a run once.
+
+    It collects them on the engine's thread and prints them on the caller's, so that they appear
+    below the cell that waits for the run.
+    """
+
+    def __init__(self, run: Run) -> None:
+        self._flow_name = run.options.name or "flow"
+        self._folder = run.options.folder
+        self._seen: dict[str, set[str]] = {}
+        self._pending: deque[str] = deque()
+
+    def observe(self, event: Event) -> None:
+        if not isinstance(event, LogRecord) or event.level != "warn":
+            return
+        if self._folder is not None and self._folder.has_printed(event.text):
+            return
+        seen = self._seen.setdefault(event.node, set())
+        if event.text in seen or len(seen) > MAX_WARNINGS:
+            return
+        seen.add(event.text)
+        if len(seen) > MAX_WARNINGS:
+            name = event.name or event.node
+            self._pending.append(f'node "{name}" has more warnings; see run.logs().')
+        else:
+            self._pending.append(Failure.of_error(event).text)
+
+    def flush(self) -> None:
+        while self._pending:
+            logger.warning('Warning in flow "%s": %s', self._flow_name, self._pending.popleft())
+
+
+def log_check_warnings(name: str, document: FlowDocument, registry: Registry) -> None:
+    """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
+    kinds = (registry.get(str(entry["type"])) for entry in document)
+    if any(kind is not None and kind.spec.step for kind in kinds):
+        log_problems(name, check_flow(document, registry))
+
+
+def log_problems(name: str, problems: Iterable[Problem]) -> None:
+    """Log the warnings about settings and wires among a flow's problems."""
+    for problem in problems:
+        if problem.severity == "warning" and problem.code == "config":
+            logger.warning('Warning in flow "%s": %s', name or "flow", problem)
+
+
+def is_step_warning(run: Run, record: LogRecord) -> bool:
+    """Return whether a workflow step has logged a warning, such as that it was reused."""
+    plan = run.plan_of(record.node) if record.level == "warn" else None
+    return bool(plan and plan.config and plan.config.spec.step)
+
+
+def print_failures(run: Run) -> None:
+    """Log a warning for each skipped node now, and later for a node's first unhandled error.
+
+    A script has no canvas or cell output to show them.
+
+    The warnings of workflow steps, such as a misspelled parameter, are logged too. Python prints
+    them to standard error unless the program has configured logging.
+    """
+
+    def warn(failure: Failure) -> None:
+        logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
+
+    def observe(event: Event) -> None:
+        if isinstance(event, LogRecord) and (
+            run.unhandled.records.get(event.node) is event or is_step_warning(run, event)
+        ):
+            warn(Failure.of_error(event))
+
+    def warn_if_busy() -> None:
+        if run.is_batch and not run.is_idle:
+            text = "The program ended before the run did. Use flow.run(wait=True) to wait for it."
+            logger.warning('Warning in flow "%s": %s', run.options.name or "flow", text)
+
+    atexit.register(warn_if_busy)
+    run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
+    for failure in run.verdict().failures:
+        warn(failure)
+    run.observe(observe)

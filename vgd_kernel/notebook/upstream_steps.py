@@ -1,0 +1,215 @@
+"""Plans the run that gives one node its result, without repeating a side effect.
+
+The plan goes upstream from the node. A step that has already run is replaced by a stand-in that
+sends its retained output, and the search ends there. Table steps are the exception: they run again
+and find their results in the cache, which also notices a file that has changed.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from vgd_kernel.engine.planning.compile import Plan
+from vgd_kernel.model import FlowDocument, Message
+from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model.document.partial_runs import SINK, nodes_of, predecessors_of
+from vgd_kernel.model.document.pins import Pin, Pinned, pins_of
+from vgd_kernel.model.errors import FlowError, RunFailedError
+from vgd_kernel.model.node import BUILTIN_MODULES, Node
+from vgd_kernel.model.runtime.repetition import changes_the_outside, is_repeatable
+from vgd_kernel.notebook.node_values import Side
+from vgd_kernel.notebook.run_errors import with_traceback_of
+from vgd_kernel.services.inspection.node_data import NodeData
+from vgd_kernel.services.pins import read_pin
+
+_RUN_AGAIN = "Call flow.run(wait=True) to run the whole flow again."
+
+
+@dataclass(frozen=True, slots=True)
+class EarlierResult:
+    """What a node did when it last ran.
+
+    Attributes:
+        is_stale: It, or something that it depends on, has been edited since.
+        is_edited: Its own settings or input wires have been edited since.
+        error: The first exception that it raised and that nothing caught.
+    """
+
+    data: NodeData
+    is_stale: bool
+    is_edited: bool
+    error: BaseException | None
+
+
+@dataclass(frozen=True, slots=True)
+class UpstreamSteps:
+    """A run up to one node.
+
+    Attributes:
+        document: The flow to run.
+        checked: The same flow with pins instead of stand-ins, for validation.
+        running: The IDs of the nodes that do their work.
+        to_retain: Those that would be replayed later, so that all their messages must be retained.
+        replayed: The messages of each stand-in, by ID and output.
+    """
+
+    document: FlowDocument
+    checked: FlowDocument
+    running: frozenset[str]
+    to_retain: frozenset[str]
+    replayed: Mapping[str, list[list[Message]]]
+
+    def read_messages(self, pin: Pin) -> list[list[Message]]:
+        """Return the messages of a stand-in; see `PinReader`."""
+        assert isinstance(pin, Mapping), "a stand-in names its node"
+        return self.replayed[pin["node"]]
+
+
+def plan_upstream_steps(
+    document: FlowDocument, plan: Plan, node: str, side: Side, earlier: Mapping[str, EarlierResult]
+) -> UpstreamSteps:
+    """Return the run that gives a node its output, or with ``side="input"`` only its input.
+
+    Raises:
+        RunFailedError: One of the steps has failed before, and may have had an effect.
+        FlowError: A step with a side effect would have to run again.
+    """
+    senders = predecessors_of(document)
+    running: set[str] = set()
+    replayed: dict[str, list[list[Message]]] = {}
+    pending = [node] if side == "output" else list(senders.get(node, ()))
+    while pending:
+        id = pending.pop()
+        entry = document.entry(id)
+        if id in running or id in replayed or entry.get("d"):
+            continue
+        messages = _messages_to_replay(entry, _config(plan, id), earlier.get(id))
+        if messages is None:
+            running.add(id)
+            pending += senders.get(id, ())
+        else:
+            replayed[id] = messages
+    enabled = running | _called_nodes(document, running)
+    checked, entries = [], []
+    for entry in document.entries():
+        id = entry["id"]
+        if id in replayed:
+            checked.append(entry if pins_of(entry) is not None else {**entry, "d": True})
+            entries.append(_stand_in(entry))
+        elif id == node and side == "input":
+            entries.append(_junction(id, entry))
+        elif id in enabled or not _is_on_a_tab(entry, document):
+            checked.append(entry)
+            entries.append(entry)
+        else:
+            checked.append({**entry, "d": True})
+            entries.append({**entry, "d": True})
+    if side == "input":
+        checked.append(_junction(node, document.entry(node)))
+    entries = [_rewired(entry, node if side == "output" else "", replayed) for entry in entries]
+    entries.append(_junction(SINK, document.entry(node)))
+    to_retain = frozenset(id for id in running if not _is_cached(_config(plan, id)))
+    return UpstreamSteps(
+        FlowDocument(entries), FlowDocument(checked), frozenset(running), to_retain, replayed
+    )
+
+
+def _config(plan: Plan, id: str) -> Node | None:
+    return plan.nodes[id].config if id in plan.nodes else None
+
+
+def _messages_to_replay(
+    entry: Mapping[str, Any], config: Node | None, earlier: EarlierResult | None
+) -> list[list[Message]] | None:
+    """Return the messages that stand in for a node, by output, or None if it has to run."""
+    if (pin := pins_of(entry)) is not None:
+        return read_pin(pin)
+    if earlier is None or earlier.is_edited or _is_cached(config):
+        return None
+    name = reported_name(entry, type(config) if config else None)
+    may_repeat = config is not None and is_repeatable(type(config))
+    if earlier.is_stale:
+        if config is not None and not may_repeat and changes_the_outside(config):
+            raise FlowError(
+                f'Step "{name}" has already run, and a step before it has changed since. Running '
+                f"it again could repeat a write or a request. {_RUN_AGAIN}"
+            )
+        return None
+    data = earlier.data
+    is_whole = bool(data.outputs) and all(port.is_whole for port in data.outputs)
+    if is_whole and not data.errors:
+        return _by_output(data)
+    if may_repeat:
+        return None
+    if data.errors:
+        text = f'Step "{name}" failed: {data.errors[0].text}\n{_RUN_AGAIN}'
+        raise with_traceback_of(RunFailedError(text), earlier.error, entry)
+    raise FlowError(
+        f'Step "{name}" has already run, but its output was too large to retain. {_RUN_AGAIN}'
+    )
+
+
+def _is_cached(config: Node | None) -> bool:
+    """Return whether a node has no side effects and reuses its own results."""
+    if config is None or not type(config).__module__.startswith(BUILTIN_MODULES):
+        return False  # a subclass may do anything
+    return bool(getattr(config, "is_pure", bool)())
+
+
+def _by_output(data: NodeData) -> list[list[Message]]:
+    count = max(port.port for port in data.outputs) + 1
+    messages: list[list[Message]] = [[] for _ in range(count)]
+    for port in data.outputs:
+        messages[port.port] += [each.msg for each in port.messages]
+    return messages
+
+
+def _called_nodes(document: FlowDocument, callers: Iterable[str]) -> set[str]:
+    """Return the nodes that others call without a wire: targets of link calls, and tools."""
+    called: set[str] = set()
+    pending = list(callers)
+    while pending:
+        entry = document.entry(pending.pop())
+        targets = entry.get("links" if entry["type"] == "link call" else "tools")
+        if not isinstance(targets, list):
+            continue
+        for target in targets:
+            if isinstance(target, str) and target in document:
+                further = nodes_of(document, target, "from") - called
+                called |= further
+                pending += further
+    return called
+
+
+def _is_on_a_tab(entry: Mapping[str, Any], document: FlowDocument) -> bool:
+    """Return False for config nodes and the nodes inside subflows, which any step may need."""
+    home = entry.get("z")
+    is_in_subflow = home in document and document.entry(str(home))["type"] == "subflow"
+    return "wires" in entry and not is_in_subflow
+
+
+def _stand_in(entry: Mapping[str, Any]) -> dict[str, Any]:
+    place = {key: entry[key] for key in ("id", "z", "name", "x", "y", "wires") if key in entry}
+    return place | {
+        "type": Pinned.spec.type,
+        "pin": json.dumps({"node": entry["id"]}),
+        "outputs": max(1, len(entry["wires"])),
+        "is_step": True,
+    }
+
+
+def _junction(id: str, neighbor: Mapping[str, Any]) -> dict[str, Any]:
+    return {"id": id, "type": "junction", "z": neighbor.get("z", ""), "x": 0, "y": 0, "wires": [[]]}
+
+
+def _rewired(entry: dict[str, Any], last: str, stand_ins: Iterable[str]) -> dict[str, Any]:
+    """End the run at the last node, and cut the wires into stand-ins, which start on their own."""
+    if not isinstance(entry.get("wires"), list):
+        return entry
+    if entry["id"] == last:
+        return entry | {"wires": [[SINK] for _ in entry["wires"]]}
+    wires = [[id for id in port if id not in stand_ins] for port in entry["wires"]]
+    return entry | {"wires": wires}
