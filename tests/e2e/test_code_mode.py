@@ -65,6 +65,41 @@ def type_at_end(page: Page, index: int, text: str) -> None:
     page.keyboard.insert_text(text)
 
 
+TWO_LOADS = """from vgd_kernel import Flow
+
+flow = Flow("loads")
+north = flow.read_table("sales.csv", name="north")
+south = flow.read_table("sales.csv", name="south")
+flow.gather(north, south).debug(name="out")
+flow"""
+
+
+def test_waiting_and_retries_are_written_as_code(lab: Lab, page: Page) -> None:
+    editor = open_canvas(page, lab, write_notebook(lab, "waiting.ipynb", TWO_LOADS), "out")
+    find = editor.get_by_test_id
+
+    find("node-out").dblclick()
+    editor.get_by_text("Waiting and retries").click()
+    editor.get_by_label("Wait for all inputs").check()
+    editor.get_by_label("Retries", exact=True).fill("2")
+    find("form-done").click()
+    waiting = TWO_LOADS.replace("gather", "after").replace("debug(", "debug(retries=2, ")
+    assert source_of(page, 0) == waiting
+    expect(find("waits-out")).to_be_visible()
+
+    stand_still(page)
+    find("node-out").dblclick()
+    find("field-vgd.retries").scroll_into_view_if_needed()
+    picture(page, "code-waiting")
+    set_theme(page, "Dark")
+    picture(page, "code-waiting-dark")
+    set_theme(page, "Light")
+    editor.get_by_label("Wait for all inputs").uncheck()
+    editor.get_by_label("Retries", exact=True).fill("")
+    find("form-done").click()
+    assert source_of(page, 0) == TWO_LOADS
+
+
 def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> None:
     name = write_notebook(lab, "code.ipynb", FLOW, "limit, flow.entries()[2]['expression']")
     editor = open_canvas(page, lab, name, "out")

@@ -20,7 +20,7 @@ def two_tables():
 
 def script_of(flow):
     """Return the statements of the generated script, which must rebuild the same flow."""
-    script = flow.to_python()
+    script = flow.to_python("flow")
     names = {"__name__": "script"}
     exec(script, names)
     assert names["flow"].entries() == flow.entries()

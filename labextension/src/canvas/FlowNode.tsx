@@ -65,7 +65,7 @@ export const FlowNode = memo(function FlowNode({
       <EnterButton entry={entry} />
       <RunButton id={id} label={label} />
       <Outputs data={data} />
-      <NodeBadges id={id} unknown={unknown} typeName={entry.type} />
+      <NodeBadges entry={entry} unknown={unknown} />
       <NodeMarks entry={entry} />
       <NodeFooter id={id}>
         {type && inputs > 0 && !off ? <MissingInput entry={entry} type={type} /> : null}

@@ -103,6 +103,55 @@ const type = (id: string, value: string) =>
   fireEvent.change(screen.getByTestId(id), { target: { value } });
 const click = (id: string) => fireEvent.click(screen.getByTestId(id));
 
+describe('waiting and retries', () => {
+  const section = () => screen.getByTestId<HTMLDetailsElement>('section-Waiting and retries');
+  const placement = { worker: 'w' };
+
+  it('are collapsed until set, stored beside other options, and shown on the node', () => {
+    open({ id: 'n', type: 'client', vgd: { placement } });
+    expect(section().open).toBe(false);
+    section().open = true;
+    fireEvent(section(), new Event('toggle'));
+    expect(screen.queryByTestId('field-vgd.retryDelay')).toBeNull();
+    click('field-vgd.wait');
+    type('field-vgd.retries', '2');
+    type('field-vgd.retryDelay', '0.5');
+    click('form-done');
+    expect(entry()?.['vgd']).toEqual({ placement, wait: true, retries: 2, retryDelay: 0.5 });
+    expect(screen.getByTestId('waits-n').title).toBe('Waits for all inputs');
+    expect(screen.getByTestId('retries-n').title).toBe('Retries up to 2 times, after 0.5 s');
+  });
+
+  it('leave nothing behind when they are switched off', () => {
+    open({ id: 'n', type: 'client', vgd: { wait: true, retries: 2, retryDelay: 5 } });
+    click('field-vgd.wait');
+    type('field-vgd.retries', '0');
+    click('form-done');
+    expect(entry()).not.toHaveProperty('vgd');
+    expect(screen.queryByTestId('waits-n')).toBeNull();
+  });
+
+  it('keep the delay while the number of retries is typed again', () => {
+    open({ id: 'n', type: 'client', vgd: { retries: 2, retryDelay: 5 } });
+    type('field-vgd.retries', '');
+    type('field-vgd.retries', '3');
+    click('form-done');
+    expect(entry()?.['vgd']).toEqual({ retries: 3, retryDelay: 5 });
+  });
+
+  it.each(['-1', '1.5'])('refuse %s retries', text => {
+    open({ id: 'n', type: 'client', vgd: { retries: 2 } });
+    type('field-vgd.retries', text);
+    expect(screen.getByTestId('finding-vgd.retries').textContent).not.toBe('');
+    expect(screen.getByTestId<HTMLButtonElement>('form-done').disabled).toBe(true);
+  });
+
+  it('are not offered for a node without an input', () => {
+    open({ id: 'n', type: 'timer' });
+    expect(screen.queryByTestId('section-Waiting and retries')).toBeNull();
+  });
+});
+
 describe('forms as in Node-RED', () => {
   it('a row of an inject takes payload and type of the node itself', () => {
     open({ id: 'n', type: 'timer', props: [{ p: 'payload' }], payload: '5', payloadType: 'num' });

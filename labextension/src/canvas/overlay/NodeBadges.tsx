@@ -1,6 +1,7 @@
-/** A node's badges: message count, errors, problems and heat map overlay. */
+/** A node's badges: step settings, message count, errors, problems and heat map overlay. */
 
 import type { CSSProperties, JSX } from 'react';
+import type { Entry } from '../../model/entry.js';
 import { packageOf } from '../../model/packages.js';
 import { OverrideBadge } from '../changes/Overrides.js';
 import { useEditor, useLive, useServices } from '../context.js';
@@ -8,19 +9,20 @@ import { engineText } from '../EngineBadge.js';
 import { untouchedNodes } from '../form/untouched.js';
 import { FreshnessBadge } from './Freshness.js';
 import { countText, percentText } from './format.js';
+import { StepBadges } from './StepBadges.js';
 
 interface BadgesProps {
-  readonly id: string;
+  readonly entry: Entry;
   readonly unknown: boolean;
-  readonly typeName: string;
 }
 
 export function NodeBadges(props: BadgesProps): JSX.Element {
-  const { id } = props;
+  const { id } = props.entry;
   return (
     <>
       <Heat id={id} />
       <span className="vgd-badges">
+        <StepBadges entry={props.entry} />
         <OverrideBadge id={id} />
         <FreshnessBadge id={id} />
         <Engine id={id} />
@@ -56,16 +58,16 @@ function Count({ id }: { id: string }): JSX.Element | null {
 }
 
 function Problems(props: BadgesProps): JSX.Element | null {
-  const { id } = props;
+  const { id, type } = props.entry;
   const { live, store: flow } = useEditor(); // a node counts as touched once its form has closed
   const errorCount = useLive(live, store => store.node(id).errors, `node:${id}`);
   const known = useLive(live, store => store.problemsOf(id), `node:${id}`);
   const problems = untouchedNodes(flow).has(id) ? [] : known;
   const notes = problems.map(problem => problem.text);
   if (props.unknown) {
-    const known = packageOf(props.typeName);
+    const known = packageOf(type);
     notes.unshift(
-      `The node type "${props.typeName}" is not installed` +
+      `The node type "${type}" is not installed` +
         `${known ? ` (Node-RED package: ${known})` : ''}. ` +
         'The node is preserved but does not run.'
     );

@@ -3,17 +3,20 @@
 import type { JSX } from 'react';
 import type { NodeType } from '../../../model/palette.js';
 import type { Field } from '../../../model/schema.js';
+import { checkStepSettings } from '../../../model/stepSettings.js';
 import { validateForm } from '../../../model/validate.js';
 import { Markdown } from '../../Markdown.js';
 import { Fields } from '../Fields.js';
 import type { FormPart, PartProps } from '../form.js';
 import { SecretFields } from '../SecretFields.js';
+import { StepFields } from '../StepFields.js';
 
 const cache = new WeakMap<readonly Field[], FormPart>();
 
 export function propertiesPart(fields: readonly Field[], type: NodeType): FormPart {
   const known = cache.get(fields);
   if (known) return known;
+  const isStep = type.inputs > 0 && !type.config;
   const Body = (props: PartProps): JSX.Element => (
     <>
       <Fields
@@ -24,6 +27,7 @@ export function propertiesPart(fields: readonly Field[], type: NodeType): FormPa
         onChange={props.onChange}
       />
       <SecretFields type={type} values={props.values} />
+      {isStep ? <StepFields {...props} /> : null}
       {type.help ? (
         <details className="vgd-form-help">
           <summary>Help</summary>
@@ -36,7 +40,10 @@ export function propertiesPart(fields: readonly Field[], type: NodeType): FormPa
     id: 'properties',
     title: 'Properties',
     Body,
-    check: values => validateForm(fields, values)
+    check: values => {
+      const errors = validateForm(fields, values);
+      return isStep ? new Map([...errors, ...checkStepSettings(values['vgd'])]) : errors;
+    }
   };
   cache.set(fields, part);
   return part;
