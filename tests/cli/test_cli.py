@@ -253,10 +253,12 @@ def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
     code = "import time\nprint('began', flush=True)\ntime.sleep(3600)"
     entries = [
         {"id": "t", "type": "tab"},
+        {"id": "go", "type": "inject", "z": "t", "wires": [["py"]]},
         {"id": "py", "type": "python", "z": "t", "wires": [[]], "code": code},
     ]
     (file := tmp_path / "slow.json").write_text(json.dumps(entries), "utf-8")
-    command = [sys.executable, "-m", "vgd_kernel", "run", str(file), "--inject", "py=0"]
+    program = "from vgd_kernel.cli.start import start; start()"
+    command = [sys.executable, "-c", program, "run", str(file), "--inject", "go"]
     command += ["--timeout", "1"] if end == "timeout" else []
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         assert process.stdout.readline() == b"began\n"

@@ -57,6 +57,19 @@ def test_it_prints_each_warning_once(flow, caplog):
     assert caplog.messages == ['Warning in flow "load": node "step": careful']
 
 
+def test_it_warns_of_a_step_that_nothing_starts(flow, caplog):
+    flow.inject(1).debug()
+    flow.write_table("out.csv")
+    flow.run(wait=True)
+    assert 'node "out.csv" (write table), field "wires": This node is unreachable' in caplog.text
+
+
+def test_an_exported_script_fails_with_its_flow(flow):
+    flow.inject(1).python("raise ValueError('bad')")
+    with pytest.raises(RunFailedError, match="ValueError: bad"):
+        exec(flow.to_python(), {"__name__": "__main__"})
+
+
 def test_a_failed_check_raises_and_nothing_is_written(flow, caplog):
     Path("t.csv").write_text("id\n1\n1\n")
     check = flow.read_table("t.csv").check_table([{"test": "unique", "columns": ["id"]}])

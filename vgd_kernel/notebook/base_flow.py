@@ -930,7 +930,7 @@ class BaseFlow(FlowDocument):
         self.settle()
         problems = self._refuse_invalid(document, strict=strict)
         if mode == "job":
-            log_problems(self.name, problems)
+            log_problems(self.name, problems, codes=("config", "missing-target", "unreachable"))
         job_flows.note_used(self)
         self.stop()
         cell_runs.stop_replaced(self._cell, self.name)

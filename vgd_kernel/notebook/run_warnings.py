@@ -5,13 +5,13 @@ from __future__ import annotations
 import atexit
 import logging
 from collections import deque
-from collections.abc import Iterable
+from collections.abc import Collection, Iterable
 
 from vgd_kernel.app import check_flow
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.verdict import Failure
 from vgd_kernel.model import FlowDocument, Registry
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.errors import Problem, ProblemCode
 from vgd_kernel.model.telemetry.events import Event, LogRecord
 
 logger = logging.getLogger("vgd_kernel.notebook.live_run")  # programs filter by this name
@@ -57,13 +57,13 @@ def log_check_warnings(name: str, document: FlowDocument, registry: Registry) ->
     """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
     kinds = (registry.get(str(entry["type"])) for entry in document)
     if any(kind is not None and kind.spec.step for kind in kinds):
-        log_problems(name, check_flow(document, registry))
+        log_problems(name, check_flow(document, registry), codes=("config",))
 
 
-def log_problems(name: str, problems: Iterable[Problem]) -> None:
-    """Log the warnings about settings and wires among a flow's problems."""
+def log_problems(name: str, problems: Iterable[Problem], *, codes: Collection[ProblemCode]) -> None:
+    """Log the warnings with these codes among a flow's problems."""
     for problem in problems:
-        if problem.severity == "warning" and problem.code == "config":
+        if problem.severity == "warning" and problem.code in codes:
             logger.warning('Warning in flow "%s": %s', name or "flow", problem)
 
 

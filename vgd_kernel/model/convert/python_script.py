@@ -46,15 +46,12 @@ def python_script(
 
 def run_script(document: FlowDocument) -> str:
     """Return lines that run the ``flow`` of such a script to its end, and show what came out."""
-    starts = [
-        entry["id"]
-        for entry in document
-        if entry["type"] == "inject" and not entry.get("once") and not entry.get("d")
-    ]
+    if any(entry["type"] == "inject" and not entry.get("d") for entry in document):
+        # a failed step then fails the script
+        return "run = flow.run(wait=True)\nfor value in run.values():\n    print(value)"
     return "\n".join(
         [
             "with flow.run() as run:",
-            *(f"    run.send({start!r})" for start in starts),
             "    run.wait(timeout_s=600)",
             "    for value in run.values():",
             "        print(value)",
