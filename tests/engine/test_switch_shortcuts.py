@@ -3,6 +3,7 @@
 from types import SimpleNamespace
 
 from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
+from vgd_kernel.model.document.step_settings import NO_SETTINGS
 
 
 def free(wires, *, sources="i", sees="f", hears="", turns="abcd"):
@@ -16,7 +17,9 @@ def free(wires, *, sources="i", sees="f", hears="", turns="abcd"):
         return SimpleNamespace(spec=spec, sees_only_message=only, takes_turns=only and id in turns)
 
     nodes = {
-        id: SimpleNamespace(id=id, entry={}, wires=(tuple(to),), config=config(id))
+        id: SimpleNamespace(
+            id=id, entry={}, wires=(tuple(to),), config=config(id), settings=NO_SETTINGS
+        )
         for id, to in wires.items()
     }
     return "".join(sorted(OrderAnalysis(nodes).free))

@@ -167,6 +167,44 @@ async def test_a_catch_branch_runs_a_waiting_step_by_itself(flow, node, diamond,
         assert ran(bench).count("z") == 1
 
 
+async def test_an_input_that_reports_an_error_has_failed_although_it_sends(flow, node):
+    def code(ctx):
+        def receive(msg):
+            if msg["payload"] == "bad":
+                ctx.error("no response", msg)
+            ctx.send(msg)
+
+        return receive
+
+    entries = [node("x", "z", type="code"), node("z", "end", vgd=WAIT), node("end")]
+    async with flow(entries, code={"x": code}, tap=["end"]) as bench:
+        for payload in ("bad", "good"):
+            await bench.send("x", {"_msgid": "1", "payload": payload})
+        assert [msg["payload"] for msg in bench.got["end"]] == ["good"]
+
+
+async def test_a_catch_branch_that_repeats_an_input_completes_the_event(flow, node):
+    def second_time(ctx):
+        return lambda msg: ctx.send(msg) if "error" in msg else 1 / 0
+
+    entries = [
+        node("go", ["x", "slow"]),
+        node("catch", "x", type="catch"),
+        node("x", "z", type="code"),
+        node("slow", "z", type="code"),
+        node("z", type="model"),
+    ]
+    async with flow(entries, code={"x": second_time, "slow": later}) as bench:
+        await bench.send("go", {})
+        assert ran(bench) == ["z"]
+
+
+@pytest.mark.parametrize(("other", "expected"), [("model", ["a", "b"]), ("pass", [])])
+async def test_loose_steps_start_only_if_no_node_expects_a_message(flow, node, other, expected):
+    async with flow([node("a", type="model"), node("b", type=other)]) as bench:
+        assert bench.run.first_steps() == expected
+
+
 async def test_a_failure_does_not_affect_the_next_event(flow, diamond):
     def code(ctx):
         return lambda msg: ctx.after(0.001, ctx.send, msg | {"n": 1 / msg["payload"]})

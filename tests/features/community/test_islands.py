@@ -61,6 +61,18 @@ async def test_what_shares_with_an_island_joins_it_and_what_is_promised_stays(pa
     assert demanded.reasons["alone"] == "Why."
 
 
+async def test_a_step_in_python_waits_for_branches_in_node_red(palette):
+    late = "setTimeout(() => node.send({...msg, late: true}), 100); return null"
+    entries = [
+        guest("go", "late", "drops", "last"),
+        function("late", late, "last"),
+        function("drops", "return null", "last"),
+        function("last", "msg.payload = msg.late", "out", vgd={"wait": True}),
+    ]
+    async with palette.run(entries) as flow:
+        assert payloads(await flow.ask("go")) == [True]
+
+
 async def test_packages_and_functions_share_live_objects_the_flow_and_hooks(palette):
     start = """const store = new (class { #n = 1; seen = []; read() { return this.#n++; } })();
       context.global.set('store', store);

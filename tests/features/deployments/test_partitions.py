@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.distribution.wires import WIRE_OUT
+from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 
 TAB = {"id": "t", "type": "tab", "label": "Line"}
@@ -43,6 +44,13 @@ def test_a_flow_without_placements_is_one_partition_as_it_is():
 def test_a_flow_that_is_placed_as_a_whole_is_one_partition_with_that_placement():
     (part,) = cut([{**TAB, "vgd": EDGE}, node("a")], Placement(labels={"arch": "arm"})).partitions
     assert (part.name, part.placement.labels) == ("main", {"site": "plant", "arch": "arm"})
+
+
+def test_a_waiting_step_must_be_on_the_worker_of_its_branches():
+    source, last = node("go", "a", "b", edge=True), node("z", vgd={"wait": True})
+    assert parts(TAB, source, node("a", "z"), node("b", "z"), last)["main"] == {"a", "b", "z"}
+    with pytest.raises(NodeConfigError, match="cannot wait for branches that run on another"):
+        parts(TAB, source, node("a", "z", edge=True), node("b", "z"), last)
 
 
 def test_a_last_node_that_was_written_without_wires_is_no_config_node():

@@ -354,6 +354,33 @@ def test_a_retry_joins_a_new_first_step_with_stored_input(folder, diamond, retry
     assert retry(add) == ["rates", "summary", "usage"]
 
 
+@pytest.mark.integration
+@pytest.mark.parametrize("join", ["gather", "after"])
+def test_a_retry_runs_each_waiting_sql_step_once(folder, diamond, retry, join):
+    (folder / "in.csv").write_text("n\n1\n")
+    flow, gather = diamond.flow, getattr(diamond.flow, join)
+
+    def model(name, *inputs):
+        query = f"CREATE TABLE IF NOT EXISTS log(name); INSERT INTO log VALUES ('{name}')"
+        return gather(*inputs).sql(query, file="w.db")
+
+    early = model("early", flow.read_table("in.csv"), flow["revenue"])
+    model("last", early, model("late", early, flow["usage"]))
+    assert retry() == ["summary", "usage"]
+    with closing(sqlite3.connect(folder / "w.db")) as connection:
+        names = connection.execute("SELECT name FROM log").fetchall()
+    assert names == [("early",), ("late",), ("last",)]
+
+
+def test_a_notebook_with_several_inputs_runs_once_for_each_attempt(folder, diamond):
+    (folder / "usage.broken").unlink()
+    (folder / "summary.broken").touch()
+    diamond.flow["notebook"].configure(retries=1, retry_delay_s=0)
+    [failure] = diamond.click()
+    assert "summary" in failure
+    assert executed(folder) == ["extract", "revenue", "summary", "summary", "usage"]
+
+
 def test_a_retry_runs_an_edited_step_without_wires(folder, diamond, retry):
     write_step(folder, "alone")
     diamond.flow.notebook("alone.ipynb")

@@ -160,7 +160,7 @@ class Interception:
         if node.type.startswith("subflow:"):
             return False
         waits = node.samples is not None and node.samples.waits
-        heard = node.id in self._reports.routing.completes
+        heard = node.id in self._reports.routing.completes or node.retrier is not None
         return not (waits or heard or getattr(node.plan.config, "defers_done", False))
 
     def complete(self, node: RunningNode, msg: Message, error: str | BaseException | None) -> None:

@@ -36,12 +36,14 @@ class _Attempt:
         msg: The object that the node has got, and may have changed.
         original: The message as it arrived.
         failures: The number of earlier attempts.
+        is_due: It is a retry that the node has yet to receive.
         is_replaced: It has failed, and another attempt follows.
     """
 
     msg: Message
     original: Message
     failures: int = 0
+    is_due: bool = False
     is_replaced: bool = False
 
 
@@ -57,14 +59,16 @@ class Retries:
         self._may_fail_later = self._combines or getattr(config, "defers_done", False)
         self._reads_at_start = config is not None and config.fires_on() == "start"
         self._attempts: OrderedDict[int, _Attempt] = OrderedDict()  # by the identity of `msg`
+        self._has_replaced = False
         self._status: StatusChanged | None = None
         self._ctx.on_close(lambda: components.activity.watchers.pop(self._forget_when_idle, None))
 
     def receiving(self, target: Target) -> Target:
         def receive(msg: Message) -> None:
             attempt = self._attempts.get(id(msg))
-            is_retry = attempt is not None and attempt.failures and not attempt.is_replaced
-            if not is_retry:
+            if attempt is not None and attempt.is_due:
+                attempt.is_due = False
+            else:
                 self._remember(_Attempt(msg, clone(msg)))
             target(msg)
 
@@ -88,6 +92,7 @@ class Retries:
         text = f"Attempt {failures} of {attempts} failed. The next one starts in {delay_s:g} s."
         self._ctx.log(f"{text} {error_text(error)}", level="warn", msg=attempt.original)
         self._show(f"retry {failures} of {self._settings.retries} in {delay_s:g} s")
+        self._has_replaced = True
         custody, keys = self._components.custody, []
         for each in inputs:
             each.is_replaced = True
@@ -97,7 +102,7 @@ class Retries:
         return True
 
     def admit(self, msg: Message) -> bool:
-        attempt = self._attempt_of(msg)
+        attempt = self._attempt_of(msg) if self._has_replaced or self._combines else None
         if attempt is None:
             return True
         if self._combines and not attempt.is_replaced:
@@ -117,7 +122,7 @@ class Retries:
     def _repeat(self, inputs: Sequence[_Attempt], failures: int, keys: Sequence[int]) -> None:
         self._show(f"retry {failures} of {self._settings.retries}")
         for each in inputs:
-            attempt = _Attempt(clone(each.original), each.original, failures)
+            attempt = _Attempt(clone(each.original), each.original, failures, is_due=True)
             self._remember(attempt)
             self._resumed.deliver(attempt.msg)
         for key in keys:
@@ -164,6 +169,7 @@ class Retries:
             return
         del self._components.activity.watchers[self._forget_when_idle]
         self._forget([each for each in self._attempts.values() if each.is_replaced])
+        self._has_replaced = False
         while len(self._attempts) > (MAX_IDLE_ATTEMPTS if self._may_fail_later else 0):
             self._attempts.popitem(last=False)
         self._clear_status()

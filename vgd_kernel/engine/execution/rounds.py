@@ -26,12 +26,14 @@ class Round:
         first: The branch that opened it.
         event: The number of times that this branch had been triggered by then.
         missing: For each branch that has not sent yet, the ID that is expected from it.
+        failed: A node that has failed on one of its messages, and sent it on nonetheless.
     """
 
     first: Branch
     event: int
     missing: dict[Branch, str | None]
     messages: dict[Branch, Message] = field(default_factory=dict)
+    failed: str = ""
 
 
 class Rounds:

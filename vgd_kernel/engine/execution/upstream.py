@@ -28,14 +28,14 @@ def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
             nodes[id] = UpstreamNode(
                 label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
                 tuple(wires_of(entries[id])), id in plan.first_steps,
+                id in plans and plans[id].may_wait,
             )  # fmt: skip
             pending += enabled
-    is_batch = plan.is_batch and not _is_fed_by_worker(components, nodes)
+    if plan.is_batch and not _is_fed_by_worker(components, nodes):
+        return nodes
     for id, node in nodes.items():
-        if id in plans and (
-            plans[id].settings.wait or _waits_by_type(nodes, id, is_batch=is_batch)
-        ):
-            nodes[id] = replace(node, waits=True)
+        if node.waits and not (plans[id].settings.wait or _waits_after_steps(nodes, id)):
+            nodes[id] = replace(node, waits=False)
     return nodes
 
 
@@ -45,13 +45,11 @@ def _is_fed_by_worker(components: RunComponents, upstream: Upstream) -> bool:
     return components.custody.is_available and not all(root and root.is_source() for root in roots)
 
 
-def _waits_by_type(upstream: Upstream, id: str, *, is_batch: bool) -> bool:
+def _waits_after_steps(upstream: Upstream, id: str) -> bool:
     config = upstream[id].config
-    if config is None or not config.ignores_message():
+    if config is None or not config.waits_after_steps:
         return False
-    if is_batch:
-        return True
-    return config.waits_after_steps and any(is_step(upstream[x]) for x in leading_to(upstream, id))
+    return any(is_step(upstream[each]) for each in leading_to(upstream, id))
 
 
 def is_working(components: RunComponents, ids: Collection[str]) -> bool:

@@ -49,6 +49,7 @@ class WaitingStep:
         self._rounds = Rounds((), (), joins_all=False)
         self._errors: OrderedDict[tuple[str, str], None] = OrderedDict()  # node and message ID
         self._failed: dict[Branch, str] = {}  # the node that has failed since the branch last sent
+        self._uncaught: dict[str, str] = {}  # the failed node, by message ID, until it is idle
         self._has_sent: set[Branch] = set()
         self._custody_keys: dict[int, int] = {}  # by the identity of the message
         self._status: StatusChanged | None = None
@@ -56,13 +57,14 @@ class WaitingStep:
         state = components.shared_state
         state.held_inputs[node.id] = self._awaited
         state.on_cancel.append(self._note_cancellation)
-        self._ctx.on_any_error(self._note_error)
+        components.reports.on_error.append(self._hear_error)
         self._ctx.on_close(self._close)
 
     def _close(self) -> None:
         state = self._components.shared_state
         del state.held_inputs[self._node.id]
         state.on_cancel.remove(self._note_cancellation)
+        self._components.reports.on_error.remove(self._hear_error)
         self._components.activity.watchers.pop(self._review, None)
 
     def receiving(self, target: Target) -> Target:
@@ -88,22 +90,13 @@ class WaitingStep:
         if self._plan is self._components.plan:
             return
         self._plan, id = self._components.plan, self._node.id
-        self._upstream = (
-            {} if _has_one_branch(self._plan, id) else upstream_of(self._components, id)
-        )
-        branches = []
-        if id in self._upstream and self._upstream[id].waits:
-            branches = list(dict.fromkeys(branches_of(self._upstream, id, _sends_once)))
-        if len(branches) == 1:
-            branches = []
-        if branches:
-            inputs = [sender for sender, _ in self._ctx.senders]
-            places = {sender: place for place, sender in enumerate(inputs)}
-            branches.sort(key=lambda branch: places.get(branch.sender, 0))
+        has_nothing_to_join = not self._is_explicit and _has_one_branch(self._plan, id)
+        self._upstream = {} if has_nothing_to_join else upstream_of(self._components, id)
+        branches = self._find_branches()
         if branches == self._branches:
             return
         held = [msg for round in self._rounds for msg in round.messages.values()]
-        reactions = [branch for branch in branches if all(map(self._reacts, branch.roots))]
+        reactions = list(filter(self._is_reaction, branches))
         self._branches = branches
         self._rounds = Rounds(branches, reactions, joins_all=self._is_explicit)
         for msg in held:
@@ -113,9 +106,22 @@ class WaitingStep:
             else:
                 self._deliver(msg)
 
-    def _reacts(self, id: str) -> bool:
-        config = self._upstream[id].config
-        return config is not None and bool(config.spec.hears)
+    def _find_branches(self) -> list[Branch]:
+        """Return the branches in the order of the inputs; none if the node does not wait."""
+        id = self._node.id
+        if id not in self._upstream or not self._upstream[id].waits:
+            return []
+        branches = list(dict.fromkeys(branches_of(self._upstream, id, _sends_once)))
+        if len(branches) == 1 and not self._is_explicit:
+            return []
+        places = {sender: place for place, (sender, _) in enumerate(self._ctx.senders)}
+        # where a catch branch has merged with another one, its message takes that one's place
+        return sorted(branches, key=lambda x: (places.get(x.sender, 0), self._is_reaction(x)))
+
+    def _is_reaction(self, branch: Branch) -> bool:
+        """Return whether a branch begins only with catch, status or complete nodes."""
+        roots = (self._upstream[id].config for id in branch.roots)
+        return all(root is not None and root.spec.hears for root in roots)
 
     def _candidates(self, msg: Message) -> list[Branch]:
         """Return the branches by which a message may have come; none if it was sent directly."""
@@ -136,8 +142,10 @@ class WaitingStep:
         round, branch = self._rounds.add(msg, candidates, self._trigger_count(candidates[0]))
         self._failed.pop(branch, None)
         self._has_sent.add(branch)
+        if failed := self._uncaught.get(str(msg.get("_msgid"))):
+            round.failed = failed  # it has sent the message all the same, as http request does
         if not round.missing:
-            self._run(round)
+            self._finish(round, round.failed)
             return
         self._components.activity.watchers[self._review] = None
         self._show(f"waiting for {len(round.missing)} more")
@@ -146,6 +154,16 @@ class WaitingStep:
             oldest = self._end(next(iter(self._rounds)))
             error = QueueFullError(f"{text} Check that all inputs of this step send equally often.")
             self._ctx.error(error, merge_messages(oldest))
+
+    def _hear_error(
+        self, _: str, node: str, error: object, msg: Message | None, is_caught: bool
+    ) -> None:
+        self._note_error(node, msg)
+        if msg is not None and not is_caught and any(node in x.nodes for x in self._branches):
+            self._uncaught[str(msg.get("_msgid"))] = node
+            if len(self._uncaught) > MAX_ROUNDS:
+                del self._uncaught[next(iter(self._uncaught))]
+            self._components.activity.watchers[self._review] = None
 
     def _note_error(self, node: str, msg: Message | None) -> None:
         self._follow_plan()
@@ -184,7 +202,9 @@ class WaitingStep:
     def _review(self, *, is_host_idle: bool = False) -> None:
         """Run or skip the rounds whose missing branches will send nothing."""
         self._follow_plan()
-        if not self._rounds:
+        if self._uncaught and not any(map(self._is_busy, self._branches)):
+            self._uncaught.clear()
+        if not (self._rounds or self._uncaught):
             self._components.activity.watchers.pop(self._review, None)
             return
         is_busy, is_blocked = cache(self._is_busy), cache(self._is_blocked)
@@ -201,10 +221,7 @@ class WaitingStep:
                     break
                 due.append((round, failed))
         for round, failed in due:
-            if failed:
-                self._skip(round, failed)
-            else:
-                self._run(round)
+            self._finish(round, failed)
 
     def _is_busy(self, branch: Branch) -> bool:
         is_restarting = any(map(self._components.custody.is_stopping, branch.nodes))
@@ -220,6 +237,8 @@ class WaitingStep:
 
     def _failed_node(self, round: Round) -> str:
         """Return a node whose failure has kept a message from a round, or an empty string."""
+        if round.failed:
+            return round.failed
         left_out = self._components.shared_state.left_out
         for branch, msgid in round.missing.items():
             if msgid is None and branch in self._failed:
@@ -289,6 +308,12 @@ class WaitingStep:
         return ", ".join(f'"{self._ctx.label_of(branch.last)}"' for branch in missing)
 
     # the end of a round
+
+    def _finish(self, round: Round, failed: str) -> None:
+        if failed:
+            self._skip(round, failed)
+        else:
+            self._run(round)
 
     def _run(self, round: Round) -> None:
         config = self._node.plan.config

@@ -245,7 +245,9 @@ class Starter:
             cause = "This node runs in Node-RED's runtime, where it can neither wait nor retry"
             action = "Remove the setting. To wait, put it on a change node before this one."
             raise NodeConfigError((refused_setting(plan.entry, key, cause, action),))
-        if plan.settings.wait and (problem := waiting_graph_steps(components.plan.flow).get(node.id)):
+        if plan.settings.wait and (
+            problem := waiting_graph_steps(components.plan.flow).get(node.id)
+        ):
             raise NodeConfigError((problem,))
         if plan.settings.retries or plan.may_wait:
             node.resumed = resumed = self._scheduler.inbox()

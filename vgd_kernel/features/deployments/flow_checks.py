@@ -24,8 +24,10 @@ def check(view: View) -> Iterator[Problem]:
     """Yield a problem for each node that behaves differently once the flow is partitioned."""
     try:
         parts = cut(view.document.by_id().values(), Placement()).partitions
-    except NodeConfigError:
-        return  # reported by the check of the placements
+    except NodeConfigError as error:
+        # the others are reported by the check of the placements
+        yield from (problem for problem in error.problems if problem.field == "vgd.wait")
+        return
     for part in parts:
         try:
             check_replicas(part.entries, part.placement.replicas)

@@ -11,7 +11,7 @@ are needed. Comments and disabled nodes are omitted.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -26,6 +26,8 @@ from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.partial_runs import nodes_of
+from vgd_kernel.model.document.step_settings import refused_setting, stored_step_settings
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachable
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -90,7 +92,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
         outermost: The deployment's placement, which encloses those in the flow.
 
     Raises:
-        NodeConfigError: A placement is invalid.
+        NodeConfigError: A placement is invalid, or separates a waiting step from its branches.
     """
     listed = with_ends_marked(entries)
     if all(placement_of(entry) is None for entry in listed):
@@ -118,7 +120,29 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
             if id in document
         }
         partitions.append(Partition(name, _resolved(placement, near, name), [*own, *hidden]))
+    _check_waiting(document, wires.crossings)
     return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
+
+
+def _check_waiting(document: FlowDocument, crossings: Sequence[Crossing]) -> None:
+    """Reject a waiting step whose branches are not all on its own worker.
+
+    A step sees only the work and the failures of its own run. One crossing may start its branches.
+
+    Raises:
+        NodeConfigError: Names each such step.
+    """
+    waiting = [e for e in document if not e.get("d") and stored_step_settings(e).get("wait")]
+    problems = []
+    for entry in waiting:
+        before = nodes_of(document, entry["id"], "to")
+        entering = [each for each in crossings if before.intersection(each.targets)]
+        if len(entering) > 1 or any(entry["id"] in each.targets for each in entering):
+            cause = "This step cannot wait for branches that run on another worker"
+            action = "Give it the same placement as the branches before it, or use a join node."
+            problems.append(refused_setting(entry, "wait", cause, action))
+    if problems:
+        raise NodeConfigError(tuple(problems))
 
 
 def check_replicas(entries: Iterable[Entry], replicas: int) -> None:

@@ -28,10 +28,11 @@ from vgd_kernel.model.checks.secrets import check_secrets
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance, expand
+from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.pins import check_pins
 from vgd_kernel.model.document.queue_limits import check_limits
-from vgd_kernel.model.document.step_settings import step_problems
+from vgd_kernel.model.document.step_settings import step_problems, waiting_graph_steps
 from vgd_kernel.model.document.wiring import is_structural, wires_of
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
 from vgd_kernel.model.flow import FlowDocument
@@ -146,6 +147,8 @@ def check(
     problems += check_input_orders(view)
     problems += check_cases(document)
     problems += check_limits(document)
+    if any(view.with_role("graph")):
+        problems += waiting_graph_steps(cut_graphs(expand(document), registry)).values()
     problems += check_placements(document)
     return tuple(_placed(problem, document, registry) for problem in problems)
 

@@ -38,7 +38,7 @@ def first_steps(
         if "calls tools" in node.spec.roles:
             receivers.update(getattr(node, "tools", ()))
     unwired = {id: node for id, node in configs.items() if id not in receivers}
-    has_start = bool(declared) or any(map(_starts_flow, unwired.values()))
+    has_start = bool(declared) or any(map(_is_entry_point, unwired.values()))
     awaited = _before_waiting_steps(entries)
     steps = []
     for id in candidates:
@@ -46,6 +46,12 @@ def first_steps(
         if id in declared or (is_loose and (id in awaited or not has_start)):
             steps.append(id)
     return steps
+
+
+def _is_entry_point(node: Node) -> bool:
+    """Return whether an unwired node starts the flow, or expects a caller's message."""
+    takes_message = bool(node.spec.inputs and node.spec.outputs) and not node.spec.config
+    return _starts_flow(node) or (takes_message and not node.ignores_message())
 
 
 def _starts_flow(node: Node) -> bool:

@@ -11,7 +11,7 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.model.catalog.community import Guest
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, Expanded
 from vgd_kernel.model.errors import NodeConfigError, Problem, wanted
 from vgd_kernel.model.node import Node
 
@@ -113,6 +113,18 @@ def _why_no_retries(entry: Mapping[str, Any], cls: type[Node] | None) -> tuple[s
     if is_collecting or (cls.spec.category == "sequence" and cls.spec.type != "split"):
         return "This node collects a sequence, which a retry cannot repeat", "Remove the setting."
     return None
+
+
+def waiting_graph_steps(flow: Expanded) -> dict[str, Problem]:
+    """Return an error for each step of a drawn graph that is set to wait, by ID."""
+    cause = "The graph decides when its steps run, so this one cannot wait for its inputs"
+    entries = (flow.nodes[id] for graph in flow.graphs.values() for id in graph.edges)
+    starts = {graph.start for graph in flow.graphs.values()}
+    return {
+        entry["id"]: refused_setting(entry, "wait", cause, "Remove the setting.")
+        for entry in entries
+        if entry["id"] not in starts and stored_step_settings(entry).get("wait") is True
+    }
 
 
 def refused_setting(entry: Mapping[str, Any], key: str, cause: str, action: str) -> Problem:

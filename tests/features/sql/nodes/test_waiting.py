@@ -126,3 +126,13 @@ def test_a_retry_of_sql_gets_all_its_input_tables_again():
     b.delay(0.1).sql("CREATE TABLE m(s)", **DB)
     assert finish(flow).state == "finished"
     assert column("SELECT s FROM m") == [50]
+
+
+def test_a_pinned_step_sends_its_pin_once():
+    flow = Flow("pinned")
+    total = flow.gather(*loads(flow)).sql(TOTAL, **DB)
+    total.sql("CREATE TABLE IF NOT EXISTS runs(n); INSERT INTO runs VALUES (1)", **DB)
+    finish(flow)
+    flow.pin(total, [])
+    finish(flow)
+    assert (column("SELECT s FROM m"), column("SELECT n FROM runs")) == ([50], [1, 1])
