@@ -260,6 +260,12 @@ class NodeSpec:
     positional: tuple[str, ...] = ()
     browse: Mapping[str, Browse] = field(default_factory=dict)
     needs: tuple[str, ...] = ()
+    summary: tuple[Label, ...] = ()
+
+    @property
+    def has_summary(self) -> bool:
+        """Whether nodes of this type are drawn with a second line."""
+        return bool(self.summary)
 
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""

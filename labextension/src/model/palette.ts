@@ -16,6 +16,8 @@ export interface NodeType {
   readonly label: string;
   readonly labels: readonly Label[];
   readonly marks: readonly Label[];
+  /** Its nodes are drawn with a second line, which says what they do. */
+  readonly hasSummary?: boolean;
   readonly color: string;
   readonly icon: string;
   readonly inputs: number;
@@ -123,6 +125,7 @@ function parseType(data: unknown): NodeType | null {
     label: textOf(data['label']) || type,
     labels: parseLabels(data['labels']),
     marks: parseLabels(data['marks']),
+    hasSummary: data['hasSummary'] === true,
     color: /^#[0-9a-f]{6}$/i.test(textOf(data['color'])) ? textOf(data['color']) : '#cccccc',
     icon: textOf(data['icon']) || 'unknown',
     inputs: data['inputs'] === 0 ? 0 : 1,

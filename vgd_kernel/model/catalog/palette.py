@@ -39,6 +39,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "label": (spec.label or spec.type) + (" (built-in)" if is_overridden else ""),
         "labels": [label.to_json() for label in spec.labels],
         "marks": [mark.to_json() for mark in spec.marks],
+        "hasSummary": spec.has_summary,
         "color": spec.color,
         "icon": spec.icon,
         "inputs": spec.inputs,
