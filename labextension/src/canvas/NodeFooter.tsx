@@ -1,13 +1,13 @@
 /** The footer below a node: its status, metrics and latest chart preview. */
 
 import { useState, type JSX, type ReactNode } from 'react';
+import { durationText } from '../model/time.js';
 import type { DisplayEvent, NodeStatus } from '../model/frames.js';
 import { builtinType } from '../model/palette.js';
 import { DisplayedChart } from './DisplayedChart.js';
 import { PREVIEW } from '../model/previewSpace.js';
 import { useServices, useLive } from './context.js';
 import { Icon } from './icons.js';
-import { durationText } from './overlay/format.js';
 import { MetricsLine } from './overlay/MetricsLine.js';
 import { useFooterWidth } from './stage/footerWidth.js';
 import { usePreviews } from './stage/usePreviews.js';
@@ -47,7 +47,7 @@ function Status({ id, status }: { id: string; status: NodeStatus }): JSX.Element
   const line = {
     className: 'vgd-status',
     'data-testid': `status-${id}`,
-    'data-time': status.durationS && durationText(status.durationS * 1e6),
+    'data-time': status.durationS && durationText(status.durationS),
     style: { maxWidth },
     children: (
       <>

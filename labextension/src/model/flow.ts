@@ -9,6 +9,7 @@
  */
 
 import * as Y from 'yjs';
+import { Emitter } from './emitter.js';
 import { canonicalText } from './canonical.js';
 import { newId, sameJson, type Entry, type Json } from './entry.js';
 import { FlowSyntaxError, parseEntries } from './parse.js';
@@ -78,8 +79,8 @@ export class FlowDoc implements FlowStore {
   private readonly order: Y.Array<string>;
   private readonly meta: Y.Map<unknown>;
   private readonly undoManager: Y.UndoManager;
-  private readonly listeners = new Set<() => void>();
-  private readonly editListeners = new Set<(own: boolean) => void>();
+  private readonly emitter = new Emitter();
+  private readonly edited = new Emitter<[own: boolean]>();
   private readonly cache = new Map<string, Entry>();
   private snapshot: FlowSnapshot | null = null;
   /** Set while the kernel commits the last step, which it may respell. */
@@ -126,7 +127,7 @@ export class FlowDoc implements FlowStore {
       if (![this.nodes, this.order, this.meta].some(root => types.has(root))) return;
       this.notify();
       const own = transaction.local && transaction.origin !== null;
-      for (const listener of [...this.editListeners]) listener(own);
+      this.edited.emit(own);
     });
     this.undoManager.on('stack-item-added', ({ stackItem }) => {
       this.lastStep = { id: newId(), isReplay: false };
@@ -145,14 +146,11 @@ export class FlowDoc implements FlowStore {
 
   getSnapshot = (): FlowSnapshot => (this.snapshot ??= this.read());
 
-  subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  subscribe = this.emitter.subscribe;
 
   /** Subscribes to content changes. `own` is true for edits by the local user. */
   onEdit(listener: (own: boolean) => void): void {
-    this.editListeners.add(listener);
+    this.edited.subscribe(listener);
   }
 
   change(command: (writer: FlowWriter) => void, merge = ''): void {
@@ -256,13 +254,13 @@ export class FlowDoc implements FlowStore {
 
   destroy(): void {
     this.undoManager.destroy();
-    this.listeners.clear();
-    this.editListeners.clear();
+    this.emitter.clear();
+    this.edited.clear();
   }
 
   private notify(): void {
     this.snapshot = null;
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 
   private read(): FlowSnapshot {

@@ -1,5 +1,6 @@
 /** Shares cursors, selections and open forms between collaborators through Yjs awareness. */
 
+import { Emitter } from './emitter.js';
 import { isObject, textOf } from './entry.js';
 
 /** The state that one user publishes. */
@@ -42,7 +43,7 @@ const NOTHING: Activity = { tab: '', cursor: null, selected: [], editing: '' };
 
 /** Presence over the awareness of a shared document. */
 export class SharedPresence implements Presence {
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   private known: readonly Peer[] | null = null;
   private activity: Activity = NOTHING;
   private due = false;
@@ -56,10 +57,7 @@ export class SharedPresence implements Presence {
     awareness.on('change', this.onChange);
   }
 
-  subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  subscribe = this.emitter.subscribe;
 
   peers = (): readonly Peer[] => {
     this.known ??= [...this.awareness.getStates()].flatMap(([client, state]) => {
@@ -82,12 +80,12 @@ export class SharedPresence implements Presence {
   end(): void {
     this.awareness.off('change', this.onChange);
     this.ended = true;
-    this.listeners.clear();
+    this.emitter.clear();
   }
 
   private readonly onChange = (): void => {
     this.known = null;
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   };
 }
 

@@ -1,5 +1,7 @@
 /** Formats counts, latencies, sizes and shares. Null is an unknown value. */
 
+import { durationText } from './time.js';
+
 export const UNKNOWN = '–';
 
 /** "0.25", "12", "4,800", "1.2M". */
@@ -11,9 +13,7 @@ export function countText(value: number | null): string {
 }
 
 export function latencyText(seconds: number | null): string {
-  if (seconds === null) return UNKNOWN;
-  const [factor, unit] = seconds >= 1 ? [1, 's'] : seconds >= 0.001 ? [1e3, 'ms'] : [1e6, 'µs'];
-  return `${Number((seconds * factor).toPrecision(2))} ${unit}`;
+  return seconds === null ? UNKNOWN : durationText(seconds);
 }
 
 export function bytesText(bytes: number | null): string {

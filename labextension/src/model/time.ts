@@ -67,8 +67,15 @@ export function timeText(moment: number, timeZone?: string): string {
   });
 }
 
-/** A span of seconds in its two largest units: "0.4 s", "2 min 5 s", "3 h 10 min". */
-export function spanText(seconds: number): string {
+/** Formats a duration in the units that fit: "8 µs", "4.2 ms", "1.5 s", "2 min 5 s", "3 h". */
+export function durationText(seconds: number): string {
+  if (seconds <= 0) return '0 s';
+  const microseconds = Math.round(seconds * 1e6);
+  if (microseconds < 1) return '<1 µs';
+  if (microseconds < 1000) return `${microseconds} µs`;
+  const milliseconds = microseconds / 1000;
+  if (milliseconds < 10) return `${milliseconds.toFixed(1)} ms`;
+  if (Math.round(milliseconds) < 1000) return `${Math.round(milliseconds)} ms`;
   if (seconds < 10) return `${seconds.toFixed(1)} s`;
   const whole = Math.round(seconds);
   if (whole < 60) return `${whole} s`;

@@ -5,6 +5,7 @@
  * that is alone only announces itself.
  */
 
+import { Emitter } from '../model/emitter.js';
 import { isObject } from '../model/entry.js';
 import type { Awareness } from '../model/presence.js';
 import type { WidgetModel } from './model.js';
@@ -17,7 +18,7 @@ const USER = '@jupyterlab/services:UserManager#user';
 
 export class KernelAwareness implements Awareness {
   private readonly others = new Map<number, { readonly state: unknown; readonly heard: number }>();
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   private own: Record<string, unknown> = { user: user() };
   private isDirty = true;
   private waiting = false;
@@ -49,8 +50,10 @@ export class KernelAwareness implements Awareness {
     if (this.others.size > 0) this.publish();
   };
 
-  on = (_: 'change', listener: () => void): void => void this.listeners.add(listener);
-  off = (_: 'change', listener: () => void): void => void this.listeners.delete(listener);
+  on = (_: 'change', listener: () => void): void => void this.emitter.subscribe(listener);
+  off = (_: 'change', listener: () => void): void => {
+    this.emitter.unsubscribe(listener);
+  };
 
   private publish(): void {
     if (!this.isDirty || this.waiting) return;
@@ -98,7 +101,7 @@ export class KernelAwareness implements Awareness {
   };
 
   private change(): void {
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 }
 

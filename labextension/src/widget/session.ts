@@ -3,6 +3,7 @@
  * dispatches comm messages, and reports a lost kernel.
  */
 
+import { Emitter } from '../model/emitter.js';
 import { AskError, RequestClient } from '../canvas/requestClient.js';
 import type { CodeLink } from '../canvas/code/link.js';
 import { PALETTE_CHANGED, type Host } from '../canvas/host.js';
@@ -68,7 +69,7 @@ export class FlowSession {
   private readonly code: CodeWriter | undefined;
   /** Settles when the kernel has stored the secrets that were typed or copied, if any. */
   private secrets: Promise<unknown> | undefined;
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
 
   /** @param signal Ends the session. */
   constructor(
@@ -123,15 +124,14 @@ export class FlowSession {
     window.addEventListener(PALETTE_CHANGED, reloadPalette);
     signal.addEventListener('abort', () => {
       window.removeEventListener(PALETTE_CHANGED, reloadPalette);
-      this.listeners.clear();
+      this.emitter.clear();
       this.doc.destroy();
     });
   }
 
   /** Calls the listener when the phase or the palette changes. */
   subscribe(listener: () => void): () => void {
-    this.listeners.add(listener);
-    return () => void this.listeners.delete(listener);
+    return this.emitter.subscribe(listener);
   }
 
   host(): Host {
@@ -185,6 +185,6 @@ export class FlowSession {
   }
 
   private notify(): void {
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 }

@@ -1,6 +1,7 @@
 /** Computes alignment guides while nodes are dragged, and snaps the nodes to them. */
 
 import type { NodeChange } from '@xyflow/react';
+import { Emitter } from '../../model/emitter.js';
 import { guidesFor, type Guide } from '../../model/align.js';
 import { boxOf, type Box, type SizeOf } from '../../model/groups.js';
 import type { Palette } from '../../model/palette.js';
@@ -17,12 +18,9 @@ export class Guides {
   enabled = true;
   private shown: readonly Guide[] = NONE;
   private dragging = false;
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
 
-  subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  subscribe = this.emitter.subscribe;
 
   now = (): readonly Guide[] => this.shown;
 
@@ -49,7 +47,7 @@ export class Guides {
   private show(guides: readonly Guide[]): void {
     if (guides.length === 0 && this.shown.length === 0) return;
     this.shown = guides;
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 }
 

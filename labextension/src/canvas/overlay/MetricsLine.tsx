@@ -1,10 +1,11 @@
 /** Shows a node's message rate and latency below it. */
 
 import type { JSX } from 'react';
+import { durationText } from '../../model/time.js';
 import type { NodeLive } from '../../model/frames.js';
 import { useServices, useLive } from '../context.js';
 import { useFooterWidth } from '../stage/footerWidth.js';
-import { durationText, rateText } from './format.js';
+import { rateText } from './format.js';
 
 /** The number of timed messages needed for a meaningful percentile. */
 const MIN_SAMPLES = { p50: 20, p99: 100 };
@@ -24,8 +25,8 @@ export function MetricsLine({ id, line }: { id: string; line: number }): JSX.Ele
   const { p50Us, p99Us, timed, sendRates } = metrics;
   const rate = metrics.rate || Math.max(0, ...sendRates); // a source only sends
   const latencies = [
-    ...(timed >= MIN_SAMPLES.p50 ? [`p50 ${durationText(p50Us)}`] : []),
-    ...(timed >= MIN_SAMPLES.p99 ? [`p99 ${durationText(p99Us)}`] : [])
+    ...(timed >= MIN_SAMPLES.p50 ? [`p50 ${durationText(p50Us / 1e6)}`] : []),
+    ...(timed >= MIN_SAMPLES.p99 ? [`p99 ${durationText(p99Us / 1e6)}`] : [])
   ];
   if (rate === 0 && latencies.length === 0) return null;
   return <Line id={id} line={line} rate={rate > 0 ? rateText(rate) : ''} latencies={latencies} />;

@@ -16,14 +16,6 @@ export function stepsText(rate: number): string {
   return rateText(rate).replace('/s', ' steps/s');
 }
 
-/** A time in microseconds, in the unit that fits. */
-export function durationText(us: number): string {
-  if (us < 1) return '<1 µs';
-  if (us < 1000) return `${Math.round(us)} µs`;
-  if (us < 1_000_000) return `${(us / 1000).toFixed(us < 10_000 ? 1 : 0)} ms`;
-  return `${(us / 1_000_000).toFixed(1)} s`;
-}
-
 export function percentText(share: number): string {
   return share < 0.01 ? '<1%' : `${Math.round(share * 100)}%`;
 }

@@ -1,6 +1,7 @@
 /** Stores favorite and recently used node types in the browser, shared by all editors. */
 
 import { useSyncExternalStore } from 'react';
+import { Emitter } from '../../model/emitter.js';
 import { loadIds, saveIds } from '../storage.js';
 
 interface Preferences {
@@ -10,7 +11,7 @@ interface Preferences {
 }
 
 const MAX_RECENT = 6;
-const listeners = new Set<() => void>();
+const emitter = new Emitter();
 let preferences: Preferences | null = null;
 
 function current(): Preferences {
@@ -25,13 +26,12 @@ function write(next: Preferences): void {
   preferences = next;
   saveIds('favourites', next.favourites);
   saveIds('recent', next.recent);
-  for (const listener of [...listeners]) listener();
+  emitter.emit();
 }
 
 export function usePreferences(): Preferences {
   return useSyncExternalStore(listener => {
-    listeners.add(listener);
-    return () => listeners.delete(listener);
+    return emitter.subscribe(listener);
   }, current);
 }
 

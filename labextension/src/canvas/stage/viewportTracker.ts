@@ -6,6 +6,7 @@
 
 import { useStoreApi, type Viewport } from '@xyflow/react';
 import { useRef, useState, type RefObject } from 'react';
+import { Emitter } from '../../model/emitter.js';
 import type { CanvasNode, Wire } from '../elements.js';
 import { useStable } from '../stable.js';
 
@@ -15,16 +16,13 @@ const START: Viewport = { x: 0, y: 0, zoom: 1 };
 /** The current viewport, for subscribers that need every step. */
 export class ViewportTracker {
   view = START;
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  readonly subscribe = this.emitter.subscribe;
 
   move(view: Viewport): void {
     this.view = view;
-    for (const listener of this.listeners) listener();
+    this.emitter.emit();
   }
 }
 

@@ -1,10 +1,10 @@
 /** The Trace panel: a message's path through nodes and workers, with the time of each step. */
 
 import { useEffect, useMemo, useState, type JSX } from 'react';
+import { durationText } from '../../model/time.js';
 import { numberOf, objectsOf, textOf, type Json } from '../../model/entry.js';
 import { endOf, traceSteps, type Step } from '../../model/trace.js';
 import { useEditor, useLive } from '../context.js';
-import { durationText } from '../overlay/format.js';
 import { NodeLink, useNodeName, When } from '../watch/parts.js';
 import type { TracedMessage } from '../ui.js';
 import { useAnswer } from '../watch/requests.js';
@@ -13,8 +13,6 @@ const EVERY_MS = 500;
 
 /** A run traces for 30 s after it was asked to. */
 const RENEW_MS = 20_000;
-
-const timeText = (seconds: number): string => durationText(seconds * 1e6);
 
 export function TracePanel(): JSX.Element {
   const { live, ui } = useEditor();
@@ -63,7 +61,7 @@ function Waterfall(props: { span: Record<string, unknown>; isLater: boolean }): 
   const steps = useMemo(() => traceSteps(JSON.parse(text) as Json), [text]);
   useEffect(() => {
     const marks = steps.map(
-      ({ node, startS }) => [node, startS ? `+${timeText(startS)}` : 'start'] as const
+      ({ node, startS }) => [node, startS ? `+${durationText(startS)}` : 'start'] as const
     );
     set({ arrivals: new Map(marks.reverse()) });
     return () => {
@@ -74,7 +72,7 @@ function Waterfall(props: { span: Record<string, unknown>; isLater: boolean }): 
   return (
     <div className="vgd-panel-body vgd-way" data-testid="trace-panel">
       <header>
-        <h3>{timeText(totalS)} total</h3>
+        <h3>{durationText(totalS)} total</h3>
         <When seconds={numberOf(span['start'])} />
         <button
           type="button"
@@ -110,8 +108,8 @@ function Row(props: { step: Step; before: Step | undefined; totalS: number }): J
       {worker && worker !== props.before?.worker ? <h4>On {worker}</h4> : null}
       {isCrossing ? <em>to another worker</em> : <NodeLink id={node} />}
       <small>
-        {waitS * 20 > props.totalS ? `waited ${timeText(waitS)} · ` : ''}
-        <b>{durationS === null ? 'running' : timeText(durationS)}</b>
+        {waitS * 20 > props.totalS ? `waited ${durationText(waitS)} · ` : ''}
+        <b>{durationS === null ? 'running' : durationText(durationS)}</b>
       </small>
       <span className="vgd-attempt-track">
         <s style={{ left: share(startS - waitS), width: share(waitS) }} />

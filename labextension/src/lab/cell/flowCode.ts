@@ -9,6 +9,7 @@
 import { Signal } from '@lumino/signaling';
 import type { Viewport } from '@xyflow/react';
 import * as Y from 'yjs';
+import { Emitter } from '../../model/emitter.js';
 import type { CodeChoice, CodeState } from '../../canvas/code/link.js';
 import { isObject, type Entry, type JsonObject } from '../../model/entry.js';
 import type { UndoStep } from '../../model/flow.js';
@@ -74,7 +75,7 @@ export class FlowCode implements CodeWriter {
     atCursor: [],
     isPending: false
   };
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   private queue: Action[] = [];
   private writing: Promise<boolean> | null = null;
   /** The flow without the queued actions. */
@@ -113,10 +114,7 @@ export class FlowCode implements CodeWriter {
 
   state = (): CodeState => this.current;
 
-  subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  subscribe = this.emitter.subscribe;
 
   take(frame: unknown): boolean {
     if (!isObject(frame) || frame['kind'] !== 'code') return false;
@@ -379,7 +377,7 @@ export class FlowCode implements CodeWriter {
 
   private set(change: Partial<CodeState>): void {
     this.current = { ...this.current, ...change };
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 }
 

@@ -1,6 +1,7 @@
 /** The base store of the panels: polls the server while visible, and sends change requests. */
 
 import { createContext, useContext, useSyncExternalStore } from 'react';
+import { Emitter } from '../../model/emitter.js';
 import { parsePermissions } from '../../model/spaces.js';
 import type { Api } from '../api.js';
 import { Poller } from './poller.js';
@@ -27,7 +28,7 @@ const UNKNOWN: PanelState = { known: false, lost: '', seen: false, permissions: 
 export class SideStore<Facts extends object> {
   private side = UNKNOWN;
   private state: PanelState & Facts;
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   private readonly poller = new Poller(
     () => this.poll(),
     lost => {
@@ -49,10 +50,7 @@ export class SideStore<Facts extends object> {
 
   readonly getSnapshot = (): PanelState & Facts => this.state;
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  readonly subscribe = this.emitter.subscribe;
 
   /** Starts or stops polling when the panel's visibility changes. */
   show(seen: boolean): void {
@@ -95,7 +93,7 @@ export class SideStore<Facts extends object> {
   private set(change: Partial<PanelState>): void {
     this.side = { ...this.side, ...change };
     this.state = { ...this.facts, ...this.side };
-    for (const listener of this.listeners) listener();
+    this.emitter.emit();
   }
 }
 

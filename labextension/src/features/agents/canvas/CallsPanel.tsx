@@ -1,13 +1,8 @@
 /** The Calls panel: the dead-letter queue, with Resend and Discard, and the recent calls. */
 
 import { useState, type JSX, type ReactNode } from 'react';
-import {
-  durationText,
-  parseCalls,
-  parseLetters,
-  type Call,
-  type DeadLetter
-} from '../model/calls.js';
+import { durationText } from '../../../model/time.js';
+import { parseCalls, parseLetters, type Call, type DeadLetter } from '../model/calls.js';
 import { useEditor, useLive } from '../../../canvas/context.js';
 import { NodeLink, When } from '../../../canvas/watch/parts.js';
 import { ValueTree } from '../../../canvas/values/ValueTree.js';
@@ -146,7 +141,7 @@ function Attempts({ call, children }: { call: Call; children: ReactNode }): JSX.
         <span>{children}</span>
         <small>
           {count > 1 ? `${count} attempts, ` : ''}
-          {durationText(call.ms)}
+          {durationText(call.ms / 1000)}
         </small>
       </summary>
       <ol>
@@ -156,7 +151,7 @@ function Attempts({ call, children }: { call: Call; children: ReactNode }): JSX.
             <span className="vgd-attempt-track">
               <i style={{ left: `min(${share(startMs)}, 100% - 3px)`, width: share(ms) }} />
             </span>
-            <small>{durationText(ms)}</small>
+            <small>{durationText(ms / 1000)}</small>
           </li>
         ))}
       </ol>

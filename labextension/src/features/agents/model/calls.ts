@@ -69,7 +69,3 @@ export function parseLetters(answer: Json): DeadLetter[] {
     }))
     .sort((a, b) => b.call.timeS - a.call.timeS);
 }
-
-export function durationText(ms: number): string {
-  return ms < 1000 ? `${ms.toFixed(ms < 10 ? 1 : 0)} ms` : `${(ms / 1000).toFixed(1)} s`;
-}

@@ -1,6 +1,7 @@
 /** The registry of this page's canvases and their lazily created Assistant sessions. */
 
 import { useSyncExternalStore } from 'react';
+import { Emitter } from '../../../model/emitter.js';
 import type { Scope } from '../../../canvas/commands/command.js';
 import { useEditor } from '../../../canvas/context.js';
 import type { Extras } from '../../../canvas/extras.js';
@@ -14,7 +15,7 @@ export interface AssistantExtras {
 type Canvas = () => Scope;
 
 const sessions = new WeakMap<Canvas, Session>();
-const listeners = new Set<() => void>();
+const emitter = new Emitter();
 
 export const CANVASES = new Map<string, Canvas>();
 
@@ -25,12 +26,11 @@ export function hasAssistant(host: Host): boolean {
 
 /** Calls the listener when a canvas opens or closes, or a session changes. */
 export function subscribe(listener: () => void): () => void {
-  listeners.add(listener);
-  return () => listeners.delete(listener);
+  return emitter.subscribe(listener);
 }
 
 function notify(): void {
-  for (const listener of listeners) listener();
+  emitter.emit();
 }
 
 export function register(canvas: Canvas): () => void {

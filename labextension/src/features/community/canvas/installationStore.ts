@@ -1,6 +1,7 @@
 /** Tracks a package installation, shared by a canvas's banner and dialogs. */
 
 import { useSyncExternalStore } from 'react';
+import { Emitter } from '../../../model/emitter.js';
 import { parseInstallation, type Installation } from '../model/community.js';
 import type { JsonObject } from '../../../model/entry.js';
 import type { FlowStore } from '../../../model/flow.js';
@@ -13,16 +14,13 @@ export class InstallationStore {
   /** The latest status; null if there is none or it was dismissed. */
   status: Installation | null = null;
   private place: JsonObject = {};
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
 
   get isRunning(): boolean {
     return this.status?.state === 'running';
   }
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => void this.listeners.delete(listener);
-  };
+  readonly subscribe = this.emitter.subscribe;
 
   /**
    * Sends a request that returns an installation, and polls until that ends.
@@ -60,7 +58,7 @@ export class InstallationStore {
 
   show(status: Installation | null): void {
     this.status = status;
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 }
 

@@ -2,7 +2,7 @@
 
 import { useEffect, useState, type JSX } from 'react';
 import type * as Rest from '../../../generated/rest.js';
-import { momentText, spanText } from '../../../model/time.js';
+import { momentText, durationText } from '../../../model/time.js';
 import { countText, shareText, UNKNOWN } from '../../../model/quantities.js';
 import { reasonOf } from '../../../model/reason.js';
 import { useCluster, useClusterStore, type PageProps } from './store.js';
@@ -89,7 +89,7 @@ function Figures({ figures }: { readonly figures: Rest.HistoryFigures }): JSX.El
   const mttr = figures.mttr_s;
   const rows = [
     ['Availability', shareText(figures.availability, 2)],
-    ['Time to recovery', mttr === null ? UNKNOWN : spanText(mttr)],
+    ['Time to recovery', mttr === null ? UNKNOWN : durationText(mttr)],
     ['Change failure rate', shareText(figures.change_failure_rate)],
     ['Deployments', `${countText(figures.deployments_per_day)} per day`]
   ];

@@ -1,8 +1,9 @@
 /** A worker in the sidebar, with its state, load, partitions and a Drain button. */
 
 import type { JSX } from 'react';
+import { durationText } from '../../../model/time.js';
 import type * as Rest from '../../../generated/rest.js';
-import { durationText, percentText } from '../../../canvas/overlay/format.js';
+import { percentText } from '../../../canvas/overlay/format.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { Item } from '../../../lab/sidebar/Item.js';
 import { useCluster, useClusterStore } from './store.js';
@@ -32,7 +33,7 @@ export function WorkerItem({ worker }: { readonly worker: Rest.Worker }): JSX.El
           ['Running', replicas.join(', ') || 'none'],
           ['Load', `${load.toFixed(2)} cores`],
           ['Memory', memoryText(memory_bytes)],
-          ['Latency', durationText(latency_s * 1e6)],
+          ['Latency', durationText(latency_s)],
           [
             'Resources',
             sortedPairs(worker.resources)

@@ -2,7 +2,7 @@
 
 import type * as Rest from '../../../generated/rest.js';
 import type { Entry, JsonObject } from '../../../model/entry.js';
-import { spanText } from '../../../model/time.js';
+import { durationText } from '../../../model/time.js';
 
 export type History = Rest.RunHistory;
 
@@ -32,11 +32,6 @@ export function drawnNode(flow: readonly Entry[], id: string): string {
   return (
     ids.filter(each => id.endsWith(`-${each}`)).toSorted((a, b) => b.length - a.length)[0] ?? ''
   );
-}
-
-export function durationText(seconds: number): string {
-  if (seconds >= 1) return spanText(seconds);
-  return seconds < 0.001 ? '<1 ms' : `${Math.round(seconds * 1000)} ms`;
 }
 
 /** The counts and the status of each node, as in a live frame. */

@@ -16,7 +16,7 @@ import {
 import { addDays, boundsOf, dayAt, daysOf, startOf, type Day } from '../model/calendar.js';
 import { usePolling } from '../../../lab/sidebar/usePolling.js';
 import { useJobs, useJobsStore } from './store.js';
-import { spanText, timeText } from '../../../model/time.js';
+import { durationText, timeText } from '../../../model/time.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
 
 const WEEK = 7;
@@ -192,7 +192,7 @@ function DayRuns({ day }: { readonly day: Day }): JSX.Element {
           <i className="vgd-side-dot" />
           <span title={run.error || undefined}>{nameOf(run.job)}</span>
           <ReportButton run={run} of={nameOf(run.job)} />
-          <small>{run.state === 'succeeded' ? spanText(durationOf(run)) : run.state}</small>
+          <small>{run.state === 'succeeded' ? durationText(durationOf(run)) : run.state}</small>
         </li>
       ))}
       {coming.map(({ job, due }) => (

@@ -13,7 +13,7 @@ import {
   type JobRun
 } from '../model/jobs.js';
 import { reasonOf } from '../../../model/reason.js';
-import { dayText, momentText, spanText } from '../../../model/time.js';
+import { dayText, momentText, durationText } from '../../../model/time.js';
 import { Facts } from '../../../lab/sidebar/Facts.js';
 import { RequestError } from '../../../lab/sidebar/RequestError.js';
 import { useIsGuest } from '../../../lab/sidebar/store.js';
@@ -61,7 +61,7 @@ export function RunItem({ run, job }: RunProps): JSX.Element {
             : momentText((started || scheduled) * 1000, zoneOf(job.trigger))}
           {attempt > 1 ? ` · attempt ${attempt}` : ''}
         </span>
-        <span className="vgd-side-figure">{took > 0 ? spanText(took) : ''}</span>
+        <span className="vgd-side-figure">{took > 0 ? durationText(took) : ''}</span>
       </button>
       {progress && !isOver(run) ? <ProgressBar progress={progress} of="the run" /> : null}
       {error && (open || remarks) ? (

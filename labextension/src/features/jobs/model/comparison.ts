@@ -2,7 +2,7 @@
 
 import { isNumeric, sameJson, typedText, type JsonObject } from '../../../model/entry.js';
 import { durationOf, type JobRun } from './jobs.js';
-import { spanText } from '../../../model/time.js';
+import { durationText } from '../../../model/time.js';
 
 export interface Row {
   readonly kind: 'run' | 'parameter' | 'result';
@@ -26,7 +26,7 @@ export function compareRuns(one: JobRun, other: JobRun): Row[] {
 
 function took(one: JobRun, other: JobRun): Row {
   const [first, second] = [durationOf(one), durationOf(other)];
-  const text = (seconds: number): string => (seconds > 0 ? spanText(seconds) : '');
+  const text = (seconds: number): string => (seconds > 0 ? durationText(seconds) : '');
   return {
     ...row('run', 'duration', text(first), text(second)),
     change: first > 0 && second > 0 ? changeText(first, second) : ''

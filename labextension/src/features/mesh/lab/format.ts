@@ -1,10 +1,11 @@
 /** Formats the latency, loss, roles and times of the Mesh panel. */
 
-import { durationText, percentText, rateText } from '../../../canvas/overlay/format.js';
+import { durationText } from '../../../model/time.js';
+import { percentText, rateText } from '../../../canvas/overlay/format.js';
 import type { Machine, MeshLink } from '../model/mesh.js';
 
 export function latencyText({ latency_s }: MeshLink): string {
-  return latency_s === null ? '' : durationText(latency_s * 1e6);
+  return latency_s === null ? '' : durationText(latency_s);
 }
 
 export function lossText({ loss }: MeshLink): string {

@@ -1,7 +1,7 @@
 /** The Events section of the Operations panel: alerts, incidents and revisions in one list. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { momentText, spanText } from '../../../model/time.js';
+import { momentText, durationText } from '../../../model/time.js';
 import type { OperationsEvent } from '../model/events.js';
 import { Section } from '../../../lab/sidebar/Section.js';
 import { AlertTools } from './AlertTools.js';
@@ -59,7 +59,7 @@ function Entry(props: {
     end === null
       ? ', ongoing'
       : end - start >= 1 && kind !== 'revision'
-        ? `, for ${spanText(end - start)}`
+        ? `, for ${durationText(end - start)}`
         : '';
   return (
     <li

@@ -1,7 +1,7 @@
 /** The metric tiles of the Operations panel: current values, then those of recent weeks. */
 
 import type { JSX } from 'react';
-import { spanText } from '../../../model/time.js';
+import { durationText } from '../../../model/time.js';
 import { countText, latencyText, shareText, UNKNOWN } from '../../../model/quantities.js';
 import { healthLabel, type FlowRow, type Health } from '../model/metrics.js';
 import { useOperations } from './store.js';
@@ -55,7 +55,7 @@ export function Tiles(): JSX.Element {
     ['Availability', shareText(availability, 2), `last ${days} days`],
     [
       'Time to recovery',
-      mttr === null ? UNKNOWN : spanText(mttr),
+      mttr === null ? UNKNOWN : durationText(mttr),
       `MTTR of ${plural(incidents, 'incident')}`
     ],
     [

@@ -1,5 +1,6 @@
 /** The chat's state: sends requests to the `chat in` node and polls for streaming responses. */
 
+import { Emitter } from '../../../../model/emitter.js';
 import { isObject, objectsOf, textOf, type JsonObject } from '../../../../model/entry.js';
 import { reasonOf } from '../../../../model/reason.js';
 import {
@@ -46,16 +47,13 @@ export class ChatStore {
     isSending: false,
     problem: ''
   };
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   /** Incremented when the conversation changes, so that stale responses are dropped. */
   private epoch = 0;
 
   constructor(private readonly options: ChatOptions) {}
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => this.listeners.delete(listener);
-  };
+  readonly subscribe = this.emitter.subscribe;
 
   readonly getSnapshot = (): ChatState => this.state;
 
@@ -177,6 +175,6 @@ export class ChatStore {
 
   private set(change: Partial<ChatState>): void {
     this.state = { ...this.state, ...change };
-    for (const listener of this.listeners) listener();
+    this.emitter.emit();
   }
 }

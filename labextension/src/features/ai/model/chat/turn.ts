@@ -1,5 +1,6 @@
 /** Types and parsers for a `chat in` node's turns (`features/ai/nodes/_chat_turn.py`). */
 
+import { durationText } from '../../../../model/time.js';
 import {
   isObject,
   numberOf,
@@ -174,7 +175,7 @@ export function costText({ usage, seconds }: Turn): string {
   return [
     tokens > 0 ? `${about}${tokens.toLocaleString('en')} tokens` : '',
     usage.cost > 0 ? (usage.cost < 0.00001 ? '< $0.00001' : `${about}$${money}`) : '',
-    seconds >= 0.05 ? `${seconds.toFixed(1)} s` : ''
+    seconds >= 0.05 ? durationText(seconds) : ''
   ]
     .filter(Boolean)
     .join(' · ');

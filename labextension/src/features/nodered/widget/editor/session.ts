@@ -3,6 +3,7 @@
  * stops the flows, and offers to merge other users' deployments.
  */
 
+import { Emitter } from '../../../../model/emitter.js';
 import { AskError } from '../../../../canvas/requestClient.js';
 import { afterForms, hasOpenForm } from '../../../../canvas/form/openForms.js';
 import { throttledSchedule } from '../../../../canvas/throttle.js';
@@ -52,7 +53,7 @@ export class EditorSession {
     isDeploying: false,
     failure: ''
   };
-  private readonly listeners = new Set<() => void>();
+  private readonly emitter = new Emitter();
   private socket: WebSocket | null = null;
   private retry: ReturnType<typeof setTimeout> | undefined;
   /** The revision that the server reported last. */
@@ -62,14 +63,11 @@ export class EditorSession {
 
   constructor(readonly client: AdminClient) {}
 
-  readonly subscribe = (listener: () => void): (() => void) => {
-    this.listeners.add(listener);
-    return () => void this.listeners.delete(listener);
-  };
+  readonly subscribe = this.emitter.subscribe;
 
   update(changes: Partial<SessionState> = {}): void {
     this.state = { ...this.state, ...changes };
-    for (const listener of [...this.listeners]) listener();
+    this.emitter.emit();
   }
 
   ask<Answer = Json>(question: string, args: JsonObject = {}): Promise<Answer> {
