@@ -42,4 +42,4 @@ def test_a_starter_is_clean_code_that_builds_it(name):
 @pytest.mark.parametrize(("name", "waits"), [("notebook-workflow", True), ("http-api", False)])
 def test_a_starter_waits_for_a_batch(name, waits):
     notebook = notebook_for(starters()[name].entries(installed()), name, starter=True)
-    assert ("run.wait(None)" in notebook["cells"][-1]["source"]) == waits
+    assert ("wait=True" in notebook["cells"][-1]["source"]) == waits

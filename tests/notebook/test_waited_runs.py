@@ -93,6 +93,20 @@ def test_a_flow_in_which_nothing_runs_fails(flow):
         flow.run(wait=True)
 
 
+def test_auto_waits_for_a_batch(flow):
+    flow.inject(payload=1).python(lambda msg: 1 / 0)
+    with pytest.raises(RunFailedError, match="ZeroDivisionError"):
+        flow.run(wait="auto")
+
+
+def test_auto_accepts_an_empty_flow_and_leaves_a_stream_running(flow):
+    with flow.run(wait="auto") as run:
+        assert run.running
+    flow.inject(repeat=3600).debug()
+    with flow.run(wait="auto") as run:
+        assert run.running
+
+
 def parse(text):
     import json
 

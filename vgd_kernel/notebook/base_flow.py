@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from functools import cached_property
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Self, cast
+from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self, cast
 
 from vgd_kernel.model import Message, Node, Registry, installed
 from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
@@ -773,7 +773,7 @@ class BaseFlow(FlowDocument):
         state: State = None,
         pins: bool = True,
         keep_data: bool | None = None,
-        wait: bool = False,
+        wait: bool | Literal["auto"] = False,
     ) -> LiveRun:
         """Run the flow in this process, stopping any previous run.
 
@@ -796,11 +796,14 @@ class BaseFlow(FlowDocument):
                 is slower and uses up to 1 GB. False retains nothing.
             wait: Start the sources and inject nodes, ignore pins, print warnings, and return the
                 stopped run when the flow is idle. Steps have no time limit; interrupt to cancel.
+                ``"auto"`` waits for a batch, but not for a flow that listens, repeats or is empty.
 
         Raises:
             FlowInvalidError: The flow has errors; nothing was started.
             RunFailedError: With ``wait``, a step has failed.
         """
+        if wait == "auto":
+            wait = self._has_batch_to_run()
         run = self._start(
             self,
             strict=strict,
@@ -813,6 +816,13 @@ class BaseFlow(FlowDocument):
         if wait:
             run._run_to_end()
         return run
+
+    def _has_batch_to_run(self) -> bool:
+        """Return whether the flow has nodes, and none of them listens or repeats."""
+        from vgd_kernel.engine.planning.compile import compile_flow
+
+        plan = compile_flow(self, self.registry, os.environ)
+        return bool(plan.nodes) and plan.is_batch
 
     def _hand_out(self, run: LiveRun) -> None:
         """Let the variable that gets this run follow the canvas, instead of the previous one."""

@@ -68,7 +68,7 @@ def _run_code(entries: Sequence[Entry]) -> str:
         cls = installed().get(entry["type"])
         if cls is not None and cls.load(entry).listens_or_repeats():
             return "run = flow.run()"
-    return "run = flow.run()\nrun.wait(None)\nrun"
+    return "flow.run(wait=True)"
 
 
 if __name__ == "__main__":

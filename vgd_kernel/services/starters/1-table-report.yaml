@@ -1,5 +1,5 @@
 title: Table report
-summary: Read a CSV, filter and summarize it, and create a report that you can schedule. No code.
+summary: Read a CSV, filter and summarize it, and create a report that you can schedule.
 icon: table
 extra: tables
 modules: [pyarrow, markdown_it]
@@ -7,7 +7,7 @@ datasets: [tips]
 nodes:
   - id: note
     type: comment
-    name: A report without code
+    name: A report from a CSV file
     info: |
       - Click **Open report** below the last node to view the report.
       - Double-click a node to edit it with a live preview of the table.
@@ -39,7 +39,7 @@ nodes:
     by: [day]
     summaries:
       - {column: total_bill, function: sum, name: revenue}
-      - {column: percent, function: median, name: median tip percentage}
+      - {column: percent, function: median, name: median_tip_percent}
       - {column: "", function: count, name: bills}
     x: 650
     y: 200

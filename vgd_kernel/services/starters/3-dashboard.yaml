@@ -44,7 +44,7 @@ nodes:
     by: [continent]
     summaries:
       - {column: pop, function: sum, name: population}
-      - {column: lifeExp, function: median, name: median life expectancy}
+      - {column: lifeExp, function: median, name: median_life_expectancy}
     x: 680
     y: 600
     wires: [[page]]
