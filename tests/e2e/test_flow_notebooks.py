@@ -3,6 +3,7 @@
 import json
 
 import pytest
+from axe import prepare, violations
 from lab_driver import Lab, open_lab, picture
 from playwright.sync_api import Page, expect
 
@@ -30,8 +31,13 @@ def test_a_flow_file_opens_as_a_notebook_with_its_positions(lab: Lab, page: Page
 
 def test_a_starter_of_the_launcher_is_a_notebook_that_runs(lab: Lab, page: Page) -> None:
     open_lab(page, lab)
-    page.locator(".jp-LauncherCard", has_text="Table report").click()
+    prepare(page)
+    page.locator(".jp-LauncherCard", has_text="Starters").click()
+    expect(page.get_by_test_id("starter-table-report")).to_be_visible()
+    assert violations(page, "the starters", ".vgd-starters-dialog") == []
+    picture(page, "starters-dialog")
+    page.get_by_test_id("starter-table-report").press("Enter")
     notebook = page.locator(".jp-Notebook")
     expect(notebook.locator(".jp-CodeCell").first).to_contain_text("read_table(")
-    expect(notebook.get_by_test_id("run-state")).to_contain_text("Finished")
+    expect(page.get_by_test_id("dock").get_by_test_id("run-state")).to_contain_text("Finished")
     picture(page, "starter-notebook")

@@ -66,7 +66,9 @@ def test_a_daily_report_takes_at_most_14_actions(lab: Lab, page: Page) -> None:
     def add(step: str) -> None:
         user.form.get_by_test_id(f"next-{step}").click()
 
-    page.locator(".jp-LauncherCard", has_text="Visual Flow").click()
+    page.locator(".jp-LauncherCard", has_text="Starters").click()
+    user.take_count()  # the count starts with the click that creates the flow
+    page.get_by_role("button", name="New Flow File").click()
     expect(user.area.get_by_test_id("palette-usual steps-read table")).to_be_in_viewport()
     picture(page, "guided-empty")
     drag_from_file_browser(page, "rentals.csv", user.area)

@@ -197,7 +197,7 @@ def launcher(page: Page) -> Locator:
     """Show the launcher."""
     if not page.locator(".jp-Launcher").count():
         command(page, "launcher:create")
-    expect(page.locator(".jp-Launcher").get_by_text("Table report")).to_be_visible()
+    expect(page.locator(".jp-Launcher").get_by_text("Starters")).to_be_visible()
     return page.locator("#jp-main-dock-panel")
 
 

@@ -12,6 +12,7 @@ import { filterOfClick } from './debug/filter.js';
 import { dropFiles, useFileBrowserDrop } from './files/useFileDrop.js';
 import { FreshnessNote } from './overlay/Freshness.js';
 import { useAutoFit } from './useAutoFit.js';
+import { useWrapping } from './useTidyStore.js';
 import { FAR_NODE_TYPES, Overview, useFarView } from './overview.js';
 import { GuideLines } from './guides/GuideLines.js';
 import { LinkWires } from './link/LinkWires.js';
@@ -25,6 +26,7 @@ import { Background } from './stage/Background.js';
 import { useViewportTracker } from './stage/viewportTracker.js';
 import { EDGE_TYPES, NODE_TYPES } from './stage/nodeTypes.js';
 import { Minimap } from './stage/Minimap.js';
+import { inputAt, markInput } from './stage/dropOnInput.js';
 import { markWire, offerNodes, wireUnder } from './stage/dropOnWire.js';
 import { useWireHandlers } from './stage/useWireHandlers.js';
 import { useDragHandlers } from './stage/useDragHandlers.js';
@@ -56,6 +58,7 @@ export function Stage({
   const flow = useReactFlow<CanvasNode, Wire>();
   const stage = useRef<HTMLDivElement>(null);
   useAutoFit(stage, graph, ui.tab);
+  useWrapping(stage, store, ui.panel !== null);
   const { sight, moving, controls } = useViewportTracker(stage, viewport => {
     host.code?.storeViewport(ui.tab, viewport);
   });
@@ -83,9 +86,12 @@ export function Stage({
   });
 
   const placed = (at: Point): Point => (ui.snap ? snapped(at) : at);
-  /** Highlights the wire that a node dragged from the palette would be inserted into. */
+  /** Highlights the wire or the input that a node dragged from the palette would be connected to. */
   const markUnder = (event: DragEvent, takes: boolean): void => {
-    const wire = takes ? wireUnder(event.clientX, event.clientY, graph) : undefined;
+    const at = flow.screenToFlowPosition({ x: event.clientX, y: event.clientY });
+    const target = event.type === 'dragover' ? inputAt(at, graph.nodes) : undefined;
+    markInput(stage.current, target);
+    const wire = takes && !target ? wireUnder(event.clientX, event.clientY, graph) : undefined;
     markWire(stage.current, wire, wire ? wireId(wire) : '');
   };
   const onDrop = (event: DragEvent): void => {
@@ -102,9 +108,11 @@ export function Stage({
     event.preventDefault();
     stage.current?.closest<HTMLElement>('.vgd-editor')?.focus({ preventScroll: true });
     const fields = event.dataTransfer.getData(NODE_FIELDS_MIME);
-    actions.add(type, placed(at), {
+    const target = inputAt(at, graph.nodes);
+    actions.add(type, placed(target?.at ?? at), {
+      ...target,
       fields: fields.startsWith('{') ? (JSON.parse(fields) as JsonObject) : undefined,
-      into: wireUnder(event.clientX, event.clientY, graph)
+      into: target ? undefined : wireUnder(event.clientX, event.clientY, graph)
     });
   };
 
@@ -129,6 +137,12 @@ export function Stage({
         markUnder(event, false);
       }}
       onDrop={onDrop}
+      onScrollCapture={({ target }) => {
+        // The browser scrolls to a node, as for a text search, and React Flow would take that back.
+        const element = target as Element;
+        if (!element.matches('.react-flow')) return;
+        actions.view.scroll({ x: element.scrollLeft, y: element.scrollTop });
+      }}
       onPointerMove={({ clientX, clientY }) => {
         actions.view.point({ x: clientX, y: clientY });
       }}
@@ -188,7 +202,7 @@ export function Stage({
         edgesReconnectable={!locked}
         panOnScroll={false}
         zoomOnDoubleClick={false}
-        preventScrolling={isActive || ui.large || !host.keepKeys} // let a notebook scroll
+        preventScrolling={isActive || ui.large || !host.keepKeys || host.docking?.isDocked === true} // let a notebook scroll
         connectionRadius={24}
         elevateEdgesOnSelect
       >
@@ -214,8 +228,11 @@ export function Stage({
 function Empty({ children }: { children: ReactNode }): JSX.Element {
   return (
     <div className="vgd-empty" data-testid="empty">
-      <strong>This flow is empty</strong>
-      <span>Drag a node from the palette, drop a file, or double-click here to add one.</span>
+      <div className="vgd-drop-zone" data-testid="drop-zone">
+        <strong>This flow is empty</strong>
+        <span>Drop a file here, such as a CSV file from the file browser.</span>
+        <span>Or drag a node from the palette, or double-click to add one.</span>
+      </div>
       {children}
     </div>
   );

@@ -1,10 +1,10 @@
-/** The zoom, fit, minimap and full-window buttons in the corner of the stage. */
+/** The zoom, fit, minimap, full-window and dock buttons in the corner of the stage. */
 
 import type { JSX } from 'react';
 import { CommandButton } from './CommandButton.js';
 import { useRovingFocus } from './rovingFocus.js';
 
-const COMMANDS = ['zoom-out', 'zoom-in', 'fit', 'minimap', 'fill-window'];
+const COMMANDS = ['zoom-out', 'zoom-in', 'fit', 'minimap', 'fill-window', 'dock'];
 
 export function ViewTools(): JSX.Element {
   const roving = useRovingFocus();

@@ -81,6 +81,12 @@ export interface DeployTarget {
   labels(): Promise<readonly (readonly [string, string])[]>;
 }
 
+/** Moves the canvas of a cell into a tab beside its notebook, and back. */
+export interface Docking {
+  readonly isDocked: boolean;
+  toggle(): void;
+}
+
 export interface Host {
   readonly capabilities: Capabilities;
   /** Names the flow for screen readers. */
@@ -109,6 +115,8 @@ export interface Host {
   extras(): Promise<Extras>;
   /** The cells that build the flow. Absent where the host cannot write them. */
   readonly code?: CodeLink;
+  /** Absent where the canvas cannot be docked. */
+  readonly docking?: Docking;
   /** The collaborators. Absent for a single-user flow. */
   readonly presence?: Presence;
   /** Absent where the host knows no workers. */

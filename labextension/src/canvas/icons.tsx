@@ -61,6 +61,7 @@ const PATHS: Readonly<Record<string, string>> = {
   copy: 'M9 9h11v11H9z M5 15H4V4h11v1',
   layout: 'M3 9h6v6H3z M15 3h6v6h-6z M15 15h6v6h-6z M9 12h3 M15 6h-3v12h3',
   large: 'M14 4h6v6 M20 4l-7 7 M10 20H4v-6 M4 20l7-7',
+  dock: 'M3 5h18v14H3z M12 5v14 M6 9h3 M6 12h3',
   fit: 'M4 9V4h5 M20 9V4h-5 M4 15v5h5 M20 15v5h-5',
   plus: 'M12 5v14 M5 12h14',
   minus: 'M5 12h14',

@@ -2,11 +2,11 @@
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import type { ICommandPalette, WidgetTracker } from '@jupyterlab/apputils';
-import type { ILauncher } from '@jupyterlab/launcher';
 import { COMMANDS } from '../canvas/commands/index.js';
 import type { CanvasBox, CommandRunner } from '../canvas/FlowEditor.js';
 import type { FlowDocument } from './flowDocument.js';
 import { flowIcon } from './icon.js';
+import { folderOf } from './selectedFile.js';
 
 export const NEW_FLOW = 'vgd:new-flow';
 export const CATEGORY = 'VisualGridDev';
@@ -22,12 +22,11 @@ export function addCommands(
   app: JupyterFrontEnd,
   tracker: WidgetTracker<FlowDocument>,
   factory: string,
-  palette: ICommandPalette | null,
-  launcher: ILauncher | null
+  palette: ICommandPalette | null
 ): void {
   app.commands.addCommand(NEW_FLOW, {
     label: args => (args['isPalette'] === true ? 'New Visual Flow' : 'Visual Flow'),
-    caption: 'Create a visual flow',
+    caption: 'Create a flow file: a canvas without code',
     icon: flowIcon,
     describedBy: {
       args: {
@@ -43,7 +42,7 @@ export function addCommands(
     },
     execute: async args => {
       const { contents } = app.serviceManager;
-      const cwd = typeof args['cwd'] === 'string' ? args['cwd'] : '';
+      const cwd = folderOf(app, args);
       const file = await contents.newUntitled({ path: cwd, type: 'file', ext: '.flow.json' });
       await contents.save(file.path, { type: 'file', format: 'text', content: EMPTY_FLOW });
       return (await app.commands.execute('docmanager:open', {
@@ -73,7 +72,6 @@ export function addCommands(
   });
 
   palette?.addItem({ command: NEW_FLOW, category: CATEGORY, args: { isPalette: true } });
-  launcher?.add({ command: NEW_FLOW, ...LAUNCHER_SECTION, rank: 0 });
 }
 
 /** The commands of the active canvas: a flow document, or the last focused one in a notebook. */

@@ -3,10 +3,12 @@
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { DocumentWidget } from '@jupyterlab/docregistry';
 import type { Contents } from '@jupyterlab/services';
+import type { ReadonlyPartialJSONObject } from '@lumino/coreutils';
 import type { Widget } from '@lumino/widgets';
 
 /** The part of JupyterLab's file browser that is used here. */
 interface FileBrowser extends Widget {
+  readonly model: { readonly path: string };
   selectedItems(): Iterable<Contents.IModel>;
 }
 
@@ -18,11 +20,19 @@ export function selectedInBrowser(app: JupyterFrontEnd): string {
 }
 
 /** The paths of all items selected in the file browser. */
-export function allSelectedInBrowser({ shell }: JupyterFrontEnd): string[] {
-  const all = [...shell.widgets('left'), ...shell.widgets('right')];
-  const browser = all.find((widget): widget is FileBrowser => 'selectedItems' in widget);
-  const items = [...(browser?.selectedItems() ?? [])];
+export function allSelectedInBrowser(app: JupyterFrontEnd): string[] {
+  const items = [...(fileBrowser(app)?.selectedItems() ?? [])];
   return items.map(({ path }) => path);
+}
+
+/** The folder for a new file: the command's `cwd`, or else that of the file browser. */
+export function folderOf(app: JupyterFrontEnd, { cwd }: ReadonlyPartialJSONObject): string {
+  return typeof cwd === 'string' ? cwd : (fileBrowser(app)?.model.path ?? '');
+}
+
+function fileBrowser({ shell }: JupyterFrontEnd): FileBrowser | undefined {
+  const all = [...shell.widgets('left'), ...shell.widgets('right')];
+  return all.find((widget): widget is FileBrowser => 'selectedItems' in widget);
 }
 
 /** The path of the notebook or flow in the active tab, or empty. */

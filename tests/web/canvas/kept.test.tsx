@@ -39,12 +39,22 @@ const press = async (name: string): Promise<void> => {
 
 /** Stands for a notebook whose cells can be written. */
 function notebook(isMoved: boolean): CodeLink {
-  const state = { isLinked: true, bindings: {}, choice: null, atCursor: [], isPending: false };
+  const state = {
+    isLinked: true,
+    bindings: {},
+    calls: {},
+    choice: null,
+    atCursor: [],
+    isPending: false,
+    isAutomatic: false
+  };
   return {
     state: () => state,
     subscribe: () => () => undefined,
     highlight: vi.fn(),
+    reveal: vi.fn(),
     moveChanges: vi.fn(() => Promise.resolve(isMoved)),
+    keepPositions: vi.fn(),
     viewport: () => undefined,
     storeViewport: vi.fn()
   };

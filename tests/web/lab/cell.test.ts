@@ -1,10 +1,7 @@
 import { createStandaloneCell, YCodeCell } from '@jupyter/ydoc';
+import type { NotebookPanel } from '@jupyterlab/notebook';
 import { describe, expect, it } from 'vitest';
-import {
-  writeCells,
-  type CellChange,
-  type NotebookPanel
-} from '../../../labextension/src/lab/cell/cellWriter.js';
+import { writeCells, type CellChange } from '../../../labextension/src/lab/cell/cellWriter.js';
 
 function notebook(...sources: readonly string[]): { panel: NotebookPanel; cells: YCodeCell[] } {
   const cells = sources

@@ -12,7 +12,7 @@ interface CodeOverlayProps {
 }
 
 export function CodeOverlay({ code, selected }: CodeOverlayProps): JSX.Element {
-  const { actions, scope } = useEditor();
+  const { actions, host, scope, ui } = useEditor();
   const choice = useCode(code, state => state.choice);
   const isPending = useCode(code, state => state.isPending);
   const atCursor = useCode(code, state => state.atCursor[0]);
@@ -22,13 +22,23 @@ export function CodeOverlay({ code, selected }: CodeOverlayProps): JSX.Element {
       code.highlight(new Set());
     };
   }, [code, selected]);
+  const [firstSelected = ''] = selected;
+  const current = ui.panel === 'form' ? (ui.editing ?? '') : firstSelected;
+  const call = useCode(code, state => state.calls[current]); // a new node gets its call later
+  const isDocked = host.docking?.isDocked === true;
   useEffect(() => {
-    const { snapshot, ui } = scope();
+    // under a cell, scrolling would move the canvas away from the pointer
+    if (isDocked && call) code.reveal(current);
+  }, [code, current, call, isDocked]);
+  useEffect(() => {
+    const { snapshot, graph } = scope();
+    const { tab } = scope().ui;
     const entry = snapshot.byId.get(atCursor ?? '');
-    if (entry && isPlaced(entry) && tabOf(entry) === ui.tab) {
-      actions.view.include(ui.tab, { x: Number(entry['x']), y: Number(entry['y']) });
+    if (entry && isPlaced(entry) && tabOf(entry) === tab) {
+      graph.select(code.state().atCursor);
+      actions.view.include(tab, { x: Number(entry['x']), y: Number(entry['y']) });
     }
-  }, [actions, atCursor, scope]);
+  }, [actions, atCursor, code, scope]);
   if (choice) return <ChoiceDialog choice={choice} />;
   return <div className="vgd-code-progress" data-testid="code-progress" aria-busy={isPending} />;
 }

@@ -23,11 +23,15 @@ export interface CodeState {
   readonly isLinked: boolean;
   /** By node ID and field. */
   readonly bindings: Readonly<Record<string, Readonly<Record<string, Binding>>>>;
+  /** The text of each node's call, by node ID. */
+  readonly calls: Readonly<Record<string, string>>;
   readonly choice: CodeChoice | null;
   /** The nodes whose call has the text cursor. */
   readonly atCursor: readonly string[];
   /** An edit has not been written or refused yet. */
   readonly isPending: boolean;
+  /** Nobody has placed a node, so the canvas lays out the flow; see `model/tidyStore.ts`. */
+  readonly isAutomatic: boolean;
 }
 
 export interface CodeLink {
@@ -40,8 +44,12 @@ export interface CodeLink {
   pending(next?: string): Promise<boolean> | null;
   /** Highlights the code of these nodes. */
   highlight(nodes: ReadonlySet<string>): void;
+  /** Scrolls the notebook to the code of a node. */
+  reveal(node: string): void;
   /** Moves the notebook's stored canvas changes into the cells, and returns whether it did. */
   moveChanges(): Promise<boolean>;
+  /** Ends the automatic layout with the edit that is being made. */
+  keepPositions(): void;
   /** The viewport in which the user left a tab, if the notebook has one. */
   viewport(tab: string): Viewport | undefined;
   /** Stores a tab's viewport in the notebook. Null fits the tab to the view again. */

@@ -69,6 +69,19 @@ export const VIEW: readonly EditorCommand[] = [
     }
   },
   {
+    id: 'dock',
+    label: ({ host }) =>
+      host.docking?.isDocked ? 'Move back under the cell' : 'Dock beside the code',
+    group: 'View',
+    icon: 'dock',
+    menus: ['pane'],
+    offered: ({ host }) => host.docking !== undefined,
+    toggled: ({ host }) => host.docking?.isDocked === true,
+    run: ({ host }) => {
+      host.docking?.toggle();
+    }
+  },
+  {
     id: 'minimap',
     label: 'Minimap',
     group: 'View',

@@ -71,7 +71,9 @@ export function DataPanel({ graph }: { readonly graph: Graph }): JSX.Element | n
   }, [appears, set]);
   useEffect(() => {
     if (ui.dataPanel !== 'open') return undefined;
-    box.current?.scrollIntoView({ block: 'nearest' });
+    // the text cursor in a cell also selects nodes, and must stay in view
+    const isTyping = Boolean(scope().host.code?.state().atCursor.length);
+    if (!isTyping) box.current?.scrollIntoView({ block: 'nearest' });
     // in a tab, the panel may have taken the place of the selected node
     const timer = setTimeout(() => {
       const { root, actions } = scope();

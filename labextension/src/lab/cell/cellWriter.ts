@@ -1,35 +1,17 @@
 /** Writes a canvas edit into a notebook's cells, as one undo step each, or inserts a new cell. */
 
-import type { EditorView } from '@codemirror/view';
-import type { YCodeCell, YNotebook } from '@jupyter/ydoc';
-import type { DocumentRegistry } from '@jupyterlab/docregistry';
+import type { YCodeCell } from '@jupyter/ydoc';
+import type { Cell } from '@jupyterlab/cells';
+import type { NotebookPanel } from '@jupyterlab/notebook';
+import { hasDock } from '../dock/docks.js';
 import { highlightText, type TextRange } from './highlights.js';
+import { editorViewOf, revealCode } from './revealCode.js';
 
 /** How long the text that was written stays highlighted. */
 const WRITTEN_MS = 1500;
 
 /** How much code is shown above the text that was written. */
 const CONTEXT_PX = 120;
-
-/** The parts of JupyterLab's notebook that are used: the extension does not bundle its package. */
-export interface NotebookPanel {
-  readonly node: HTMLElement;
-  readonly content: {
-    readonly widgets: readonly NotebookCell[];
-    readonly outerNode?: HTMLElement;
-    activeCellIndex: number;
-    deselectAll(): void;
-  };
-  readonly context: DocumentRegistry.Context & { model: { sharedModel: YNotebook } };
-}
-
-export interface NotebookCell {
-  readonly node: HTMLElement;
-  readonly readOnly: boolean;
-  /** Null until the cell has been on screen. */
-  readonly editor: { readonly editor?: EditorView } | null;
-  readonly model: { readonly type: string; readonly sharedModel: YCodeCell };
-}
 
 /** The change of one cell; see `vgd_kernel/notebook/cells/page.py`. */
 export interface CellChange {
@@ -52,7 +34,7 @@ export class Refusal extends Error {
   }
 }
 
-export function cellOf({ content }: NotebookPanel, id: string): NotebookCell | undefined {
+export function cellOf({ content }: NotebookPanel, id: string): Cell | undefined {
   return content.widgets.find(cell => cell.model.sharedModel.id === id);
 }
 
@@ -66,6 +48,11 @@ export function writeCells(panel: NotebookPanel, changes: readonly CellChange[])
   scrollingAlong(panel, () =>
     targets.flatMap(({ cell, replacements }) => replace(cell, replacements))
   );
+  const [first] = targets;
+  const start = first?.replacements.at(-1)?.start;
+  if (first && start !== undefined && hasDock(panel)) {
+    void revealCode(panel.content, first.cell, { start, end: start });
+  }
   const written = targets.map(({ cell }) => cell.model.sharedModel.getSource());
   return () => {
     for (const [index, { cell, before }] of targets.entries()) {
@@ -75,12 +62,12 @@ export function writeCells(panel: NotebookPanel, changes: readonly CellChange[])
   };
 }
 
-function writableCell(panel: NotebookPanel, { id, before }: CellChange): NotebookCell {
+function writableCell(panel: NotebookPanel, { id, before }: CellChange): Cell {
   const cell = cellOf(panel, id);
   if (cell?.model.type !== 'code') {
     throw new Refusal('A cell that built this flow was deleted. Run the remaining cells.', id);
   }
-  const { sharedModel } = cell.model;
+  const sharedModel = cell.model.sharedModel as YCodeCell;
   if (cell.readOnly || sharedModel.getMetadata('editable') === false) {
     throw new Refusal('The cell is read-only. Make it editable, and repeat the change.');
   }
@@ -93,8 +80,8 @@ function writableCell(panel: NotebookPanel, { id, before }: CellChange): Noteboo
   return cell;
 }
 
-function replace(cell: NotebookCell, replacements: CellChange['replacements']): TextRange[] {
-  const { sharedModel } = cell.model;
+function replace(cell: Cell, replacements: CellChange['replacements']): TextRange[] {
+  const sharedModel = cell.model.sharedModel as YCodeCell;
   sharedModel.undoManager?.stopCapturing();
   sharedModel.transact(() => {
     for (const { start, end, text } of replacements.toReversed()) {
@@ -102,7 +89,7 @@ function replace(cell: NotebookCell, replacements: CellChange['replacements']): 
     }
   });
   sharedModel.undoManager?.stopCapturing();
-  const view = cell.editor?.editor;
+  const view = editorViewOf(cell);
   if (!view) return [];
   let shift = 0;
   const ranges = replacements.map(({ start, end, text }) => {
@@ -122,8 +109,8 @@ function scrollingAlong({ node, content }: NotebookPanel, write: () => TextRange
   const canvas = node.querySelector('.vgd-editor:is(:hover, :focus-within)');
   const top = canvas?.getBoundingClientRect().top ?? 0;
   const written = write().at(-1);
+  if (!canvas) return;
   const { outerNode } = content;
-  if (!canvas || !outerNode) return;
   outerNode.scrollBy(0, canvas.getBoundingClientRect().top - top);
   const visible = outerNode.getBoundingClientRect();
   const hidden = visible.top - (written?.view.coordsAtPos(written.start)?.top ?? visible.top);
@@ -131,13 +118,13 @@ function scrollingAlong({ node, content }: NotebookPanel, write: () => TextRange
   if (hidden > 0 && hidden <= room) outerNode.scrollBy(0, -Math.min(hidden + CONTEXT_PX, room));
 }
 
-/** Adds a code cell below the one around the canvas, and makes it the active one. */
+/** Adds a code cell below another one, or at the top, and makes it the active one. */
 export function insertCell(
   { content, context }: NotebookPanel,
-  canvas: Element,
+  above: Cell | undefined,
   code: string
 ): void {
-  const index = content.widgets.findIndex(({ node }) => node.contains(canvas)) + 1;
+  const index = above ? content.widgets.indexOf(above) + 1 : 0;
   const cell = { cell_type: 'code', source: code, metadata: { trusted: true } };
   context.model.sharedModel.insertCell(index, cell);
   content.activeCellIndex = index;

@@ -13,6 +13,7 @@ import type { JSONObject, JSONValue } from '@lumino/coreutils';
 import { isObject, newId, textOf } from '../../model/entry.js';
 import { FLOW_MIME, WIDGET_MIME } from '../output/savedFlow.js';
 import { SaveQueue } from '../output/saveQueue.js';
+import { isPython, usesPackage } from './flowUse.js';
 import { objectOf, PAGE } from './messages.js';
 
 const COMM_ID = 'vgd.changes';
@@ -82,8 +83,10 @@ class NotebookChanges {
   private extend(kernel: Kernel.IKernelConnection | null | undefined): void {
     if (!kernel) return;
     const execute = kernel.requestExecute.bind(kernel);
-    kernel.requestExecute = (content, disposeOnDone, metadata) =>
-      execute(content, disposeOnDone, { ...metadata, vgd: this.origin() });
+    kernel.requestExecute = (content, disposeOnDone, metadata) => {
+      const extended = isPython(this.notebook) ? { ...metadata, vgd: this.origin() } : metadata;
+      return execute(content, disposeOnDone, extended);
+    };
   }
 
   private origin(): JSONObject {
@@ -93,7 +96,7 @@ class NotebookChanges {
       .filter(cell => cell.cell_type === 'code')
       .map(({ id, source }) => ({ id, source, outputs: this.olderOutputs.get(id) ?? [] }));
     const hasFlows = Object.keys(canvases).length > 0 || this.olderOutputs.size > 0;
-    const mayHaveFlows = cells.some(({ source }) => /flow|vgd/i.test(source));
+    const mayHaveFlows = hasFlows || cells.some(({ source }) => usesPackage(source));
     const metadata = { [METADATA]: { canvases }, language_info: this.language };
     return {
       notebook: {

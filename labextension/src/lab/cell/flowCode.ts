@@ -20,6 +20,7 @@ import { cellOf, Refusal, writeCells, type CellChange } from './cellWriter.js';
 import { highlightText } from './highlights.js';
 import { objectOf, PAGE } from './messages.js';
 import { NotebookCode, type Cursor } from './notebookCode.js';
+import { editorViewOf, revealCode } from './revealCode.js';
 
 /** The pause before asking again, while a collaborator's edit is being written. */
 const RETRY_MS = 100;
@@ -45,6 +46,8 @@ interface CodeFrame {
   readonly widget: string;
   /** False while the flow has stored changes. */
   readonly isActive: boolean;
+  /** Neither the code nor the notebook's metadata has positions. */
+  readonly isAutomatic: boolean;
   /** The key of its layout. */
   readonly key: string;
   /** The fields by which the kernel finds that layout again. */
@@ -64,6 +67,8 @@ type PlanReply =
 interface Action {
   readonly step: UndoStep;
   update: Uint8Array;
+  /** Whether the layout is automatic after it. */
+  isAutomatic: boolean;
 }
 
 export class FlowCode implements CodeWriter {
@@ -71,15 +76,19 @@ export class FlowCode implements CodeWriter {
   private current: CodeState = {
     isLinked: false,
     bindings: {},
+    calls: {},
     choice: null,
     atCursor: [],
-    isPending: false
+    isPending: false,
+    isAutomatic: false
   };
   private readonly emitter = new Emitter();
   private queue: Action[] = [];
   private writing: Promise<boolean> | null = null;
   /** The flow without the queued actions. */
   private accepted: readonly Entry[] = [];
+  /** The action that ended the automatic layout. Its undo resumes that. */
+  private firstMove: UndoStep | 'pending' | null = null;
   private isOver = false;
   private selected: ReadonlySet<string> = new Set();
   private unhighlight = (): void => undefined;
@@ -122,7 +131,8 @@ export class FlowCode implements CodeWriter {
     if (!this.writing) this.accepted = this.session.doc.getSnapshot().entries;
     this.notebook?.changed.connect(this.onChanged, this);
     this.notebook?.cursorMoved.connect(this.onCursor, this);
-    this.set({ isLinked: true, bindings: this.frame.bindings });
+    if (!this.writing) this.set({ isAutomatic: this.frame.isAutomatic });
+    this.set({ isLinked: true, bindings: this.frame.bindings, calls: callsOf(this.frame) });
     this.highlight(this.selected);
     this.onChanged(this, false);
     return true;
@@ -133,9 +143,24 @@ export class FlowCode implements CodeWriter {
   write(update: Uint8Array): void {
     const step = this.session.doc.lastStep;
     const last = this.queue.length > 1 ? this.queue.at(-1) : undefined; // the first is in progress
+    const { isAutomatic } = this.current;
+    if (this.firstMove === 'pending') this.firstMove = step;
     if (last?.step === step) last.update = Y.mergeUpdates([last.update, update]);
-    else this.queue.push({ step, update });
+    else this.queue.push({ step, update, isAutomatic });
     this.writing ??= this.drain();
+  }
+
+  keepPositions(): void {
+    this.firstMove = 'pending';
+    this.set({ isAutomatic: false });
+  }
+
+  /** Switches the layout if the next action is the undo or redo of the first move. */
+  private followFirstMove({ step }: Action): void {
+    if (!step.isReplay || this.firstMove === 'pending' || step.id !== this.firstMove?.id) return;
+    const isAutomatic = !this.queue[0]?.isAutomatic;
+    for (const action of this.queue) action.isAutomatic = isAutomatic;
+    this.set({ isAutomatic });
   }
 
   pending(next = ''): Promise<boolean> | null {
@@ -156,7 +181,8 @@ export class FlowCode implements CodeWriter {
   }
 
   async moveChanges(): Promise<boolean> {
-    this.queue.push({ step: { id: '', isReplay: false }, update: Y.mergeUpdates([]) });
+    const step = { id: '', isReplay: false };
+    this.queue.push({ step, update: Y.mergeUpdates([]), isAutomatic: false });
     return (this.writing ??= this.drain());
   }
 
@@ -182,7 +208,10 @@ export class FlowCode implements CodeWriter {
     await Promise.resolve(); // leaves the Yjs transaction
     this.set({ isPending: true });
     let isAccepted = true;
+    let previous: Action | undefined;
     for (let action = this.queue[0]; action && !this.isOver; action = this.queue[0]) {
+      if (action !== previous) this.followFirstMove(action);
+      previous = action;
       try {
         if (await this.attempt(action)) this.queue.shift();
         else await new Promise(resolve => setTimeout(resolve, RETRY_MS));
@@ -204,6 +233,7 @@ export class FlowCode implements CodeWriter {
     const reply = (await this.request('code.plan', {
       step: action.step.id,
       replay: action.step.isReplay,
+      is_automatic: action.isAutomatic,
       update: base64(action.update),
       sources: notebook.sources(),
       choices,
@@ -264,6 +294,7 @@ export class FlowCode implements CodeWriter {
 
   private async revert(error: unknown): Promise<void> {
     const update = base64(Y.mergeUpdates(this.queue.splice(0).map(action => action.update)));
+    this.set({ isAutomatic: this.frame?.isAutomatic ?? false });
     if (!(error instanceof Refusal) || error.message) this.explain(error);
     await this.insist('code.revert', { update, page: PAGE }).catch((failure: unknown) => {
       this.session.live.say('error', reasonOf(failure));
@@ -327,10 +358,21 @@ export class FlowCode implements CodeWriter {
     this.unhighlight();
     const ranges = [...nodes].flatMap(id => {
       const span = this.frame?.spans[id];
-      const view = span && this.unchangedCell(span.cell)?.editor?.editor;
+      const view = span && editorViewOf(this.unchangedCell(span.cell));
       return view ? [{ ...span, view }] : [];
     });
     this.unhighlight = highlightText('vgd-selected', ranges);
+  }
+
+  reveal(node: string): void {
+    const { notebook } = this;
+    const span = this.frame?.spans[node];
+    const cell = span && this.unchangedCell(span.cell);
+    // while the user types, the notebook follows the text cursor
+    if (!notebook || !span || !cell || editorViewOf(cell)?.hasFocus) return;
+    void revealCode(notebook.panel.content, cell, span).then(() => {
+      if (!this.isOver) this.highlight(this.selected); // the cell may have got its editor only now
+    });
   }
 
   private onCursor(_: unknown, cursor: Cursor | null): void {
@@ -379,6 +421,19 @@ export class FlowCode implements CodeWriter {
     this.current = { ...this.current, ...change };
     this.emitter.emit();
   }
+}
+
+/** Returns the text of each node's call, without the indentation of its first line. */
+function callsOf({ cells, spans }: CodeFrame): CodeState['calls'] {
+  const sources = new Map(cells);
+  const calls: Record<string, string> = {};
+  for (const [id, { cell, start, end }] of Object.entries(spans)) {
+    const source = sources.get(cell) ?? '';
+    const lineStart = source.slice(0, start).lastIndexOf('\n') + 1;
+    const indentation = ' '.repeat(source.slice(lineStart, start).search(/[^ ]|$/));
+    calls[id] = source.slice(start, end).replaceAll(`\n${indentation}`, '\n');
+  }
+  return calls;
 }
 
 function base64(bytes: Uint8Array): string {

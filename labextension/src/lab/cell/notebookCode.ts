@@ -3,18 +3,20 @@
  * in its metadata. The kernel's side is `vgd_kernel/notebook/cells/page.py`.
  */
 
+import type { YNotebook } from '@jupyter/ydoc';
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Notification } from '@jupyterlab/apputils';
+import type { NotebookPanel } from '@jupyterlab/notebook';
 import type { KernelMessage } from '@jupyterlab/services';
 import type { JSONValue } from '@lumino/coreutils';
 import { Signal } from '@lumino/signaling';
-import type { Widget } from '@lumino/widgets';
 import { isObject, sameJson, textOf } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
-import { runCells, type OutputHost } from '../output/notebook.js';
+import { runCells } from '../output/notebook.js';
 import { WIDGET_MIME } from '../output/savedFlow.js';
-import { cellOf, writeCells, type CellChange, type NotebookPanel } from './cellWriter.js';
+import { cellOf, writeCells, type CellChange } from './cellWriter.js';
 import { objectOf, PAGE } from './messages.js';
+import { editorViewOf } from './revealCode.js';
 
 const COMM_ID = 'vgd.cells';
 const METADATA = 'vgd';
@@ -48,7 +50,7 @@ export class NotebookCode {
   connect(closed: AbortSignal): void {
     const { panel } = this;
     const { sessionContext, model } = panel.context;
-    const cells = model.sharedModel.ydoc.getArray('cells');
+    const cells = (model.sharedModel as YNotebook).ydoc.getArray('cells');
     const onCells: Parameters<typeof cells.observeDeep>[0] = (events, { local }) => {
       const isTyped = events.some(({ path }) => path.at(-1) === 'source');
       if (isTyped || events.some(({ path }) => path.length < 2))
@@ -92,8 +94,8 @@ export class NotebookCode {
 
   /** Runs cells in order, until one fails. */
   async run(ids: readonly string[]): Promise<void> {
-    const cells = ids.flatMap(id => (cellOf(this.panel, id) as Widget | undefined) ?? []);
-    await runCells(this.app, this.panel as unknown as OutputHost, cells);
+    const cells = ids.flatMap(id => cellOf(this.panel, id) ?? []);
+    await runCells(this.app, this.panel, cells);
   }
 
   layout(key: string): Data {
@@ -118,7 +120,7 @@ export class NotebookCode {
   private cursor(): Cursor | null {
     const { widgets, activeCellIndex } = this.panel.content;
     const cell = widgets[activeCellIndex];
-    const view = cell?.editor?.editor;
+    const view = editorViewOf(cell);
     if (!cell || !view?.hasFocus) return null;
     return { cell: cell.model.sharedModel.id, offset: view.state.selection.main.head };
   }

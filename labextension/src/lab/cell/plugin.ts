@@ -5,11 +5,12 @@
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
+import type { NotebookPanel } from '@jupyterlab/notebook';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
 import { WRITER_REQUEST, type WriterRequest } from '../../widget/session.js';
 import { saveFilesOf } from '../saving.js';
 import { storeChanges } from './changes.js';
-import { insertCell, type NotebookPanel } from './cellWriter.js';
+import { insertCell } from './cellWriter.js';
 import { FlowCode } from './flowCode.js';
 import { NotebookCode } from './notebookCode.js';
 
@@ -25,7 +26,7 @@ export const cellPlugin: JupyterFrontEndPlugin<void> = {
     app.docRegistry.addWidgetExtension('Notebook', {
       createNew: (widget, context) => {
         storeChanges(context);
-        const panel = widget as unknown as NotebookPanel;
+        const panel = widget as NotebookPanel;
         const closed = new AbortController();
         new NotebookCode(app, panel).connect(closed.signal);
         panel.node.addEventListener(
@@ -33,7 +34,10 @@ export const cellPlugin: JupyterFrontEndPlugin<void> = {
           event => {
             event.preventDefault();
             const { code } = (event as CustomEvent<NewCellRequest>).detail;
-            insertCell(panel, event.target as Element, code);
+            const cell = panel.content.widgets.find(({ node }) =>
+              node.contains(event.target as Node)
+            );
+            insertCell(panel, cell, code);
             void app.commands.execute('notebook:run-cell');
           },
           { signal: closed.signal }

@@ -11,21 +11,26 @@ import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import { Widget } from '@lumino/widgets';
 import { createElement } from 'react';
 import { createRoot } from 'react-dom/client';
+import type { Docking } from '../../canvas/host.js';
 import type { Entry } from '../../model/entry.js';
 import type { Override } from '../../model/frames.js';
 import type { Palette } from '../../model/palette.js';
 import { reasonOf } from '../../model/reason.js';
+import { DOCK_CANVAS, dockOf, docksChanged, type Dock } from '../dock/docks.js';
 import { Connection } from './connection.js';
 import {
   cellsOf,
   isFresh,
+  isNotebook,
+  placeOf,
   markChanged,
   runCellsTo,
   storeOutput,
   outputHostOf,
-  type OutputHost
+  type OutputHost,
+  type OutputPlace
 } from './notebook.js';
-import { OutputView } from './OutputView.js';
+import { DockedBar, OutputView } from './OutputView.js';
 import { readSaved, type SavedFlow } from './savedFlow.js';
 import { SaveQueue } from './saveQueue.js';
 import { ReadOnlyFlow } from '../../canvas/readOnlyFlow.js';
@@ -34,6 +39,8 @@ export interface Services {
   readonly app: JupyterFrontEnd;
   readonly themes: IThemeManager | null;
   palette(): Promise<Palette>;
+  /** Whether the application shows tabs side by side. */
+  canDock(): boolean;
 }
 
 /**
@@ -58,24 +65,34 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
   private error = '';
   private editedAt = 0;
 
-  constructor(private readonly services: Services) {
+  /** @param dock The tab that shows this output in place of its cell. */
+  constructor(
+    private readonly services: Services,
+    private readonly dock: Dock | null = null
+  ) {
     super();
+    docksChanged.subscribe(this.draw);
     this.addClass('vgd-output');
     services.themes?.themeChanged.connect(this.draw, this);
   }
 
   renderModel(model: IRenderMime.IMimeModel): Promise<void> {
-    this.saved = readSaved(model);
-    const { title, entries, overrides, widget } = this.saved;
+    this.showFlow(readSaved(model.data));
+    return Promise.resolve();
+  }
+
+  showFlow(saved: SavedFlow): void {
+    this.saved = saved;
+    const { title, entries, overrides, widget } = saved;
     this.still = entries && savedView(title, entries, overrides);
     this.connection?.look(widget);
     this.draw();
-    return Promise.resolve();
   }
 
   override dispose(): void {
     if (this.isDisposed) return;
     this.services.themes?.themeChanged.disconnect(this.draw, this);
+    docksChanged.unsubscribe(this.draw);
     this.connection?.end();
     super.dispose();
     // React may be rendering: rerunning a cell removes its output from the page
@@ -86,7 +103,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 
   protected override onAfterAttach(): void {
     if (this.connection) return;
-    this.surroundings = outputHostOf(this.services.app.shell, this.node);
+    this.surroundings = this.dock?.notebook ?? outputHostOf(this.services.app.shell, this.node);
     if (!this.surroundings) return;
     const saves = this.surroundings.context && SaveQueue.of(this.surroundings.context);
     this.connection = new Connection(this.surroundings.sessionContext, {
@@ -106,7 +123,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
       onOutput: (data, own) => {
         const store = (): void => {
           if (!this.surroundings || this.isDisposed) return;
-          storeOutput(this.surroundings, this.node, data);
+          storeOutput(this.surroundings, this.place(), data);
           // the kernel debounces edits, so a save right after an edit must include this output
           const isShared = this.surroundings.context?.model.collaborative; // its server saves
           if (own && !isShared && saves && saves.beganAt >= this.editedAt) saves.again();
@@ -115,21 +132,60 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         else setTimeout(store, OTHERS_MS);
       }
     });
-    const quiet = isFresh(this.surroundings, this.node) ? FRESH_QUIET_MS : QUIET_MS;
+    const quiet = isFresh(this.surroundings, this.place()) ? FRESH_QUIET_MS : QUIET_MS;
     setTimeout(() => {
       this.isQuiet = false;
       this.draw();
     }, quiet);
     this.connection.look(this.saved?.widget ?? '');
+    this.draw();
   }
 
-  private readonly run = (): void => {
+  private place(): OutputPlace | null {
+    if (this.dock) return this.dock.place();
+    return this.surroundings && placeOf(this.surroundings, this.node);
+  }
+
+  /** The tab that shows this cell's flow in its place. */
+  private dockedElsewhere(): Dock | undefined {
+    const cell = this.place()?.cell.model.id;
+    if (this.dock || !isNotebook(this.surroundings) || !cell || !this.saved) return undefined;
+    return dockOf(this.surroundings, { cell, title: this.saved.title }, this.saved.widget);
+  }
+
+  private readonly docking: Docking = {
+    isDocked: false,
+    toggle: () => {
+      const { app } = this.services;
+      const path = this.surroundings?.context?.path ?? '';
+      const cell = this.place()?.cell.model.id ?? '';
+      const title = this.saved?.title ?? '';
+      void app.commands.execute(DOCK_CANVAS, { path, cell, title }).then((dock: Dock | null) => {
+        if (dock) app.shell.activateById(dock.id);
+      });
+    }
+  };
+
+  private readonly undocking: Docking = {
+    isDocked: true,
+    toggle: () => {
+      this.dock?.close();
+    }
+  };
+
+  private offeredDocking(): Docking | null {
+    if (this.dock) return this.undocking;
+    return this.services.canDock() && this.place() ? this.docking : null;
+  }
+
+  /** Runs the cells up to this output's. */
+  readonly run = (): void => {
     const { app } = this.services;
     if (!this.surroundings || this.isRunning) return;
     this.isRunning = true;
     this.error = '';
     this.draw();
-    void runCellsTo(app, this.surroundings, this.node)
+    void runCellsTo(app, this.surroundings, this.place()?.cell)
       .catch(reasonOf)
       .then(error => {
         this.isRunning = false;
@@ -140,7 +196,18 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 
   private readonly draw = (): void => {
     if (this.isDisposed || !this.saved) return;
-    const { themes } = this.services;
+    const { app, themes } = this.services;
+    const dock = this.dockedElsewhere();
+    if (dock) {
+      const onShow = (): void => {
+        app.shell.activateById(dock.id);
+      };
+      const onUndock = (): void => {
+        dock.close();
+      };
+      this.root.render(createElement(DockedBar, { onShow, onUndock }));
+      return;
+    }
     const flow = this.connection?.flow ?? null;
     if (!flow && this.palette.size === 0) this.loadPalette();
     this.root.render(
@@ -155,6 +222,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         isQuiet: this.isQuiet,
         isRunning: this.isRunning,
         error: this.error,
+        docking: this.offeredDocking(),
         run: this.surroundings && cellsOf(this.surroundings) ? this.run : null
       })
     );

@@ -2,6 +2,7 @@
 
 import { useCallback, useMemo, useRef, type JSX } from 'react';
 import { FlowEditor, type CanvasBox } from '../../canvas/FlowEditor.js';
+import type { Docking } from '../../canvas/host.js';
 import type { UiState } from '../../canvas/ui.js';
 import { isPlaced } from '../../model/entry.js';
 import type { Palette } from '../../model/palette.js';
@@ -35,30 +36,41 @@ export interface OutputViewProps {
   readonly isRunning: boolean;
   /** Why the cells did not run. */
   readonly error: string;
+  /** Null where the canvas cannot be docked. */
+  readonly docking: Docking | null;
   /** Null where there are no cells to run. */
   readonly run: (() => void) | null;
 }
 
 export function OutputView(props: OutputViewProps): JSX.Element {
-  const { saved, still, flow, dark } = props;
+  const { saved, still, flow, dark, docking } = props;
+  const isDocked = docking?.isDocked === true;
+  // a dock has the height of its tab, and its panels do not make it grow
+  const className = isDocked ? 'vgd-output-frame' : 'vgd-output-frame vgd-cell-box';
   const box = useRef<HTMLDivElement & CanvasBox>(null);
   const height = flow ? numberTrait(flow.model, 'height', saved.height) : saved.height;
   if (!flow && props.isWaiting && props.isQuiet) {
     return (
-      <div className="vgd-output-frame vgd-cell-box" style={{ height }} ref={box}>
+      <div className={className} style={{ height }} ref={box}>
         <div className="vgd-editor" data-theme={dark ? 'dark' : 'light'} />
       </div>
     );
   }
   return (
     <div
-      className="vgd-output-frame vgd-cell-box"
+      className={className}
       style={flow || still ? { height } : { minHeight: 0, resize: 'none' }}
     >
       {flow ? null : <SavedBar {...props} />}
       <div className="vgd-output-canvas" ref={box}>
         {flow ? (
-          <LiveCanvas flow={flow} dark={dark} box={box} name={`${props.path} ${saved.title}`} />
+          <LiveCanvas
+            flow={flow}
+            docking={docking}
+            dark={dark}
+            box={box}
+            name={`${props.path} ${saved.title} ${isDocked}`}
+          />
         ) : still ? (
           <FlowEditor
             store={still}
@@ -79,13 +91,17 @@ export function OutputView(props: OutputViewProps): JSX.Element {
 interface LiveCanvasProps {
   readonly flow: Link;
   readonly dark: boolean;
+  readonly docking: Docking | null;
   readonly box: { readonly current: CanvasBox | null };
   /** The key of the remembered view state. */
   readonly name: string;
 }
 
-function LiveCanvas({ flow: { session }, dark, box, name }: LiveCanvasProps): JSX.Element {
-  const host = useMemo(() => session.host(), [session]);
+function LiveCanvas({ flow: { session }, dark, docking, box, name }: LiveCanvasProps): JSX.Element {
+  const host = useMemo(
+    () => ({ ...session.host(), ...(docking && { docking }) }),
+    [session, docking]
+  );
   const onView = useCallback((view: Partial<UiState>) => void views.set(name, view), [name]);
   const width = box.current?.getBoundingClientRect().width ?? 0; // 0: not yet in the page
   const xs = session.doc
@@ -108,6 +124,26 @@ function LiveCanvas({ flow: { session }, dark, box, name }: LiveCanvasProps): JS
         if (box.current) box.current.vgdCommands = commands;
       }}
     />
+  );
+}
+
+interface DockedBarProps {
+  readonly onShow: () => void;
+  readonly onUndock: () => void;
+}
+
+/** Takes the place of a canvas that is docked, so that the notebook has room for its code. */
+export function DockedBar({ onShow, onUndock }: DockedBarProps): JSX.Element {
+  return (
+    <div className="vgd-output-bar vgd-docked-bar" data-testid="docked-bar">
+      <span>The canvas is docked.</span>
+      <button type="button" data-testid="show-dock" onClick={onShow}>
+        Show
+      </button>
+      <button type="button" data-testid="undock" onClick={onUndock}>
+        Move back here
+      </button>
+    </div>
   );
 }
 

@@ -1,45 +1,42 @@
 /**
  * Finds the notebook or console that contains an output, updates the stored output and runs the
- * cells up to it, without importing their packages.
+ * cells up to it, with only the types of their packages.
  */
 
-import type { JupyterFrontEnd } from '@jupyterlab/application';
-import type { ISessionContext } from '@jupyterlab/apputils';
 import type { YCodeCell } from '@jupyter/ydoc';
-import type { DocumentRegistry } from '@jupyterlab/docregistry';
+import type { JupyterFrontEnd } from '@jupyterlab/application';
+import type { Cell, CodeCell } from '@jupyterlab/cells';
+import type { Notebook, NotebookPanel } from '@jupyterlab/notebook';
 import type { PartialJSONObject } from '@lumino/coreutils';
-import type { Widget } from '@lumino/widgets';
+import { Widget } from '@lumino/widgets';
 import { isObject, sameJson, textOf } from '../../model/entry.js';
 
-interface Cell extends Widget {
-  readonly model: { readonly type: string; readonly sharedModel: YCodeCell };
-  readonly outputArea?: { readonly widgets: readonly Widget[] };
+/** A notebook, or a console, which has no file and no cells to run again. */
+export type OutputHost = Widget &
+  Pick<NotebookPanel, 'sessionContext'> &
+  Partial<Pick<NotebookPanel, 'context' | 'content'>>;
+
+/** The cell of an output, and the output's position in it. */
+export interface OutputPlace {
+  readonly cell: Cell;
+  readonly index: number;
 }
 
-interface Model {
-  dirty: boolean;
-  /** A server saves it by itself, a moment after each change. */
-  readonly collaborative?: boolean;
-}
-
-/** A notebook, or a console, which has no cells to run again. */
-export interface OutputHost extends Widget {
-  readonly sessionContext: ISessionContext;
-  readonly context?: Pick<DocumentRegistry.Context, 'path' | 'save' | 'isDisposed'> & {
-    readonly model: Model;
-  };
-  readonly content?: object;
-}
-
-interface Cells {
-  readonly widgets: readonly Cell[];
-  activeCellIndex: number;
-  deselectAll(): void;
+export function isNotebook(widget: unknown): widget is NotebookPanel {
+  return widget instanceof Widget && widget.hasClass('jp-NotebookPanel');
 }
 
 /** The cells of a notebook; null for a console. */
-export function cellsOf({ content }: OutputHost): Cells | null {
-  return content && 'activeCellIndex' in content ? (content as Cells) : null;
+export function cellsOf(host: OutputHost): Notebook | null {
+  return isNotebook(host) ? host.content : null;
+}
+
+/** Finds the cell around a rendered output. */
+export function placeOf(host: OutputHost, node: Node): OutputPlace | null {
+  const cell = cellsOf(host)?.widgets.find(each => each.node.contains(node));
+  if (cell?.model.type !== 'code') return null;
+  const { widgets } = (cell as CodeCell).outputArea;
+  return { cell, index: widgets.findIndex(output => output.node.contains(node)) };
 }
 
 /** Finds the notebook or console around an output, also for a copy of the output in a tab of its own. */
@@ -59,13 +56,15 @@ export function outputHostOf(shell: JupyterFrontEnd.IShell, node: Node): OutputH
  * `IMimeModel.setData` replaces the output in the shared notebook, so every edit would destroy the
  * canvas of all collaborators.
  */
-export function storeOutput(notebook: OutputHost, node: Node, data: PartialJSONObject): void {
-  const cell = cellOf(notebook, node);
-  const index = cell?.outputArea?.widgets.findIndex(output => output.node.contains(node)) ?? -1;
-  if (!cell || index < 0) return;
-  const { sharedModel } = cell.model;
+export function storeOutput(
+  notebook: OutputHost,
+  place: OutputPlace | null,
+  data: PartialJSONObject
+): void {
+  if (!place || place.index < 0) return;
+  const sharedModel = place.cell.model.sharedModel as YCodeCell;
   const outputs = sharedModel.ymodel.get('outputs') as Outputs;
-  const output = outputs.get(index);
+  const output = outputs.get(place.index);
   const before = output?.get('data');
   if (!output || !isObject(before)) return;
   const after = { ...before, ...data };
@@ -91,10 +90,9 @@ interface Outputs {
 export async function runCellsTo(
   app: JupyterFrontEnd,
   notebook: OutputHost,
-  node: Node
+  cell: Cell | undefined
 ): Promise<string> {
   const content = cellsOf(notebook);
-  const cell = cellOf(notebook, node);
   if (!content || !cell) return 'The cell that created this flow no longer exists.';
   return runCells(app, notebook, content.widgets.slice(0, content.widgets.indexOf(cell) + 1));
 }
@@ -112,6 +110,8 @@ export async function runCells(
   // one by one: JupyterLab clears the outputs of all that it is asked to run, also after an error
   for (const each of content.widgets.filter(cell => cells.includes(cell))) {
     if (each.model.type !== 'code') continue;
+    // the command acts on the notebook that had the focus last
+    if (app.shell.currentWidget !== notebook) content.node.focus({ preventScroll: true });
     content.activeCellIndex = content.widgets.indexOf(each);
     await app.commands.execute('notebook:run-cell');
     const error = errorOf(each);
@@ -121,21 +121,18 @@ export async function runCells(
 }
 
 /** Whether an output's cell is running now, which means that the kernel has its flow. */
-export function isFresh(surroundings: OutputHost, node: Node): boolean {
+export function isFresh(surroundings: OutputHost, place: OutputPlace | null): boolean {
   if (!cellsOf(surroundings)) return true; // a console has no saved outputs
-  const cell: Partial<YCodeCell> | undefined = cellOf(surroundings, node)?.model.sharedModel;
+  const cell = place?.cell.model.sharedModel as Partial<YCodeCell> | undefined;
   // JupyterLab 4.2 has no execution state
   return cell?.executionState ? cell.executionState === 'running' : cell?.execution_count === null;
 }
 
-function cellOf(notebook: OutputHost, node: Node): Cell | null {
-  return cellsOf(notebook)?.widgets.find(cell => cell.node.contains(node)) ?? null;
-}
-
 function errorOf(cell: Cell): string {
   if (cell.model.type !== 'code') return '';
-  const error = cell.model.sharedModel.getOutputs().find(each => each.output_type === 'error');
+  const sharedModel = cell.model.sharedModel as YCodeCell;
+  const error = sharedModel.getOutputs().find(each => each.output_type === 'error');
   if (!error) return '';
-  const count = cell.model.sharedModel.execution_count;
+  const count = sharedModel.execution_count;
   return `Cell [${count ?? ' '}] failed: ${textOf(error['ename'])}: ${textOf(error['evalue'])}`;
 }

@@ -1,6 +1,5 @@
 /** Reads the flow data and image saved in a notebook output (`vgd_kernel/notebook/output.py`). */
 
-import type { IRenderMime } from '@jupyterlab/rendermime-interfaces';
 import { isObject, textOf, type Entry } from '../../model/entry.js';
 import { parseOverrides, type Override } from '../../model/frames.js';
 import { checkEntries } from '../../model/parse.js';
@@ -26,9 +25,8 @@ export interface SavedFlow {
   readonly widget: string;
 }
 
-export function readSaved({ data }: IRenderMime.IMimeModel): SavedFlow {
-  const flow: unknown = data[FLOW_MIME];
-  const view: unknown = data[WIDGET_MIME];
+export function readSaved(data: Readonly<Record<string, unknown>>): SavedFlow {
+  const flow = data[FLOW_MIME];
   const fields = isObject(flow) ? flow : {};
   const svg = textOf(data['image/svg+xml']);
   const height = Number(fields['height']);
@@ -38,8 +36,19 @@ export function readSaved({ data }: IRenderMime.IMimeModel): SavedFlow {
     ...entriesOf(fields),
     overrides: parseOverrides(fields['overrides']),
     picture: svg ? pictureOf(svg) : '',
-    widget: isObject(view) ? textOf(view['model_id']) : ''
+    widget: widgetOf(data)
   };
+}
+
+export function widgetOf(data: Readonly<Record<string, unknown>>): string {
+  const view = data[WIDGET_MIME];
+  return isObject(view) ? textOf(view['model_id']) : '';
+}
+
+/** Stands for the flow of a cell that has no output yet. */
+export function notShownYet(title: string): SavedFlow {
+  const empty = { entries: null, reason: '', overrides: [], picture: '', widget: '' };
+  return { title, height: HEIGHT_PX, ...empty };
 }
 
 /** Returns a data URL. In an `<img>`, an SVG from an untrusted notebook cannot run scripts. */

@@ -2,9 +2,9 @@
 
 import { useEffect, useRef, useState, type JSX } from 'react';
 import { useEditor, useSnapshot } from '../../canvas/context.js';
-import { Icon } from '../../canvas/icons.js';
 import { isTab, type Entry } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
+import { StarterCard } from './StarterCard.js';
 import { needsOf, type Starter } from './starters.js';
 
 export interface GalleryProps {
@@ -61,18 +61,12 @@ export function Gallery({ list, unpack, takeChosen }: GalleryProps): JSX.Element
       <h3>Or start from an example</h3>
       <div>
         {starters.map(starter => (
-          <button
+          <StarterCard
             key={starter.name}
-            type="button"
-            disabled={opening !== ''}
-            data-testid={`starter-${starter.name}`}
-            onClick={() => void open(starter)}
-          >
-            <Icon name={starter.icon} size={20} />
-            <b>{opening === starter.name ? 'Opening…' : starter.title}</b>
-            <span>{starter.summary}</span>
-            {needsOf(starter) ? <small>{needsOf(starter)}</small> : null}
-          </button>
+            starter={starter}
+            opening={opening}
+            onChoose={() => void open(starter)}
+          />
         ))}
       </div>
     </section>

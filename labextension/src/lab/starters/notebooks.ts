@@ -1,14 +1,17 @@
-/** Opens a flow as a new notebook, whose code builds it. */
+/** Creates notebooks whose code builds a flow: an empty one, a starter or that of a flow file. */
 
 import type { JupyterFrontEnd } from '@jupyterlab/application';
-import { Notification, type ICommandPalette, type ISessionContext } from '@jupyterlab/apputils';
+import { Notification, type ICommandPalette } from '@jupyterlab/apputils';
 import { PathExt } from '@jupyterlab/coreutils';
-import { DocumentWidget } from '@jupyterlab/docregistry';
+import type { NotebookPanel } from '@jupyterlab/notebook';
 import type * as Rest from '../../generated/rest.js';
 import { reasonOf } from '../../model/reason.js';
 import type { Api } from '../api.js';
 import { CATEGORY } from '../commands.js';
+import type { DockedCanvas } from '../dock/DockedCanvas.js';
+import { DOCK_CANVAS } from '../dock/docks.js';
 import { FlowDocument } from '../flowDocument.js';
+import { isNotebook, runCells } from '../output/notebook.js';
 import { selectedInBrowser } from '../selectedFile.js';
 import { unusedName } from './starters.js';
 
@@ -28,17 +31,63 @@ export async function openNotebook(
   api: Api,
   { folder, ...body }: NewNotebook
 ): Promise<unknown> {
-  const { contents } = app.serviceManager;
   const answer = await api.request('POST', ['flows', 'notebook'], body);
   const content = (answer as Rest.Responses['flowAsNotebook']).notebook;
-  const path = PathExt.join(folder, await unusedName(contents, folder, body.name, '.ipynb'));
-  await contents.save(path, { type: 'notebook', format: 'json', content });
+  const file = await unusedName(app.serviceManager.contents, folder, body.name, '.ipynb');
+  const notebook = await saveAndOpen(app, PathExt.join(folder, file), content);
+  if (!isNotebook(notebook)) return notebook;
+  if (body.starter) await dockFirstCell(app, notebook, body.name);
+  void runCells(app, notebook, notebook.content.widgets);
+  return notebook;
+}
+
+/** Creates a notebook with an empty flow, and shows its canvas beside the code. */
+export async function openBlankNotebook(app: JupyterFrontEnd, folder: string): Promise<unknown> {
+  const file = await unusedName(app.serviceManager.contents, folder, 'untitled', '.ipynb');
+  const name = PathExt.basename(file, '.ipynb');
+  const notebook = await saveAndOpen(app, PathExt.join(folder, file), blankNotebook(name));
+  if (!isNotebook(notebook)) return notebook;
+  const dock = await dockFirstCell(app, notebook, name);
+  if (dock) dock.run();
+  else void runCells(app, notebook, notebook.content.widgets.slice(0, 1));
+  return notebook;
+}
+
+/** The canvas writes into the first cell, so the second one always runs the whole flow. */
+function blankNotebook(name: string): object {
+  const sources = [
+    `from vgd_kernel import Flow\n\nflow = Flow("${name}")\nflow`,
+    'flow.run(wait="auto")'
+  ];
+  const cells = sources.map((source, index) => ({
+    id: `cell-${index}`,
+    cell_type: 'code',
+    metadata: {},
+    source,
+    outputs: [],
+    execution_count: null
+  }));
+  const kernelspec = { name: 'vgd', display_name: 'VGD (Python 3)', language: 'python' };
+  return { cells, metadata: { kernelspec }, nbformat: 4, nbformat_minor: 5 };
+}
+
+/** Resolves to the notebook once it can run, except in Notebook 7, which opens another page. */
+async function saveAndOpen(app: JupyterFrontEnd, path: string, content: unknown): Promise<unknown> {
+  await app.serviceManager.contents.save(path, { type: 'notebook', format: 'json', content });
   const opened: unknown = await app.commands.execute('docmanager:open', { path });
-  if (!(opened instanceof DocumentWidget)) return opened; // Notebook 7 opens another page
-  const session: ISessionContext = opened.context.sessionContext;
-  await Promise.all([opened.context.ready, session.ready]);
-  if (app.shell.currentWidget === opened) await app.commands.execute('notebook:run-all-cells');
+  if (isNotebook(opened)) await Promise.all([opened.context.ready, opened.sessionContext.ready]);
   return opened;
+}
+
+/** Resolves to null where tabs cannot be side by side. */
+async function dockFirstCell(
+  app: JupyterFrontEnd,
+  { content, context }: NotebookPanel,
+  title: string
+): Promise<DockedCanvas | null> {
+  const cell = content.widgets.find(({ model }) => model.type === 'code')?.model.id ?? '';
+  const address = { path: context.path, cell, title };
+  return (await app.commands.execute(DOCK_CANVAS, address)) as DockedCanvas | null;
 }
 
 /** Adds the command for the file browser, a flow's tab and the command palette. */

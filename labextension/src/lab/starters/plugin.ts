@@ -6,51 +6,95 @@ import { PathExt } from '@jupyterlab/coreutils';
 import { ILauncher } from '@jupyterlab/launcher';
 import { LabIcon } from '@jupyterlab/ui-components';
 import { iconPath } from '../../canvas/icons.js';
-import { textOf } from '../../model/entry.js';
 import { Api } from '../api.js';
-import { CATEGORY, EMPTY_FLOW, LAUNCHER_SECTION } from '../commands.js';
+import { CATEGORY, EMPTY_FLOW, LAUNCHER_SECTION, NEW_FLOW } from '../commands.js';
 import { FlowDocument } from '../flowDocument.js';
-import { addOpenAsNotebook, openNotebook } from './notebooks.js';
+import { flowIcon } from '../icon.js';
+import { folderOf } from '../selectedFile.js';
+import { chooseStarter } from './chooseStarter.js';
+import { addOpenAsNotebook, openBlankNotebook, openNotebook } from './notebooks.js';
 import { listStarters, needsOf, unpack, unusedName, type Starter } from './starters.js';
+
+const NEW_NOTEBOOK = 'vgd:new-flow-notebook';
+const CHOOSE_STARTER = 'vgd:choose-starter';
+
+const FOLDER_ARGUMENT = {
+  type: 'object',
+  properties: { cwd: { type: 'string', description: 'Folder for the new file' } }
+} as const;
 
 export const startersPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:starters',
-  description: 'Adds starter flows to the launcher.',
+  description: 'Adds a blank flow notebook and the starters to the launcher.',
   autoStart: true,
   optional: [ILauncher, ICommandPalette],
   activate: (app: JupyterFrontEnd, launcher: ILauncher | null, palette: ICommandPalette | null) => {
     const api = new Api(app.serviceManager.serverSettings);
     addOpenAsNotebook(app, api, palette);
+    addBlankNotebook(app);
+    launcher?.add({ command: NEW_NOTEBOOK, ...LAUNCHER_SECTION, rank: 0 });
+    palette?.addItem({ command: NEW_NOTEBOOK, category: CATEGORY, args: { isPalette: true } });
     listStarters(api).then(
       starters => {
-        for (const [rank, starter] of starters.entries()) {
+        for (const starter of starters) {
           const command = addCommand(app, api, starter);
-          launcher?.add({
-            command,
-            args: { asNotebook: true },
-            ...LAUNCHER_SECTION,
-            rank: rank + 1
-          });
-          palette?.addItem({ command, category: CATEGORY, args: { isPalette: true } });
+          const args = { isPalette: true, asNotebook: true };
+          palette?.addItem({ command, category: CATEGORY, args });
         }
+        addStartersDialog(app, starters);
+        launcher?.add({ command: CHOOSE_STARTER, ...LAUNCHER_SECTION, rank: 1 });
       },
       () => undefined // starters need the server extension
     );
   }
 };
 
+function addBlankNotebook(app: JupyterFrontEnd): void {
+  app.commands.addCommand(NEW_NOTEBOOK, {
+    label: args => (args['isPalette'] === true ? 'New Flow Notebook' : 'Flow Notebook'),
+    caption: 'Create a notebook with an empty flow, and show its canvas beside the code',
+    icon: flowIcon,
+    describedBy: { args: FOLDER_ARGUMENT },
+    execute: args => openBlankNotebook(app, folderOf(app, args))
+  });
+}
+
+function addStartersDialog(app: JupyterFrontEnd, starters: readonly Starter[]): void {
+  app.commands.addCommand(CHOOSE_STARTER, {
+    label: 'Starters',
+    caption: 'Open a complete example as a notebook',
+    icon: outlineIcon('starters', 'star'),
+    describedBy: { args: FOLDER_ARGUMENT },
+    execute: async args => {
+      const cwd = folderOf(app, args);
+      const choice = await chooseStarter(starters);
+      if (choice === null) return null;
+      if (choice === 'flow-file') return (await app.commands.execute(NEW_FLOW, { cwd })) as unknown;
+      return (await app.commands.execute(commandOf(choice), { cwd, asNotebook: true })) as unknown;
+    }
+  });
+}
+
+function commandOf({ name }: Starter): string {
+  return `vgd:start-${name}`;
+}
+
+function outlineIcon(name: string, canvasIcon: string): LabIcon {
+  return new LabIcon({
+    name: `visualgriddev:${name}`,
+    svgstr: `<svg xmlns="http://www.w3.org/2000/svg" width="16" viewBox="0 0 24 24">
+      <path class="jp-icon-brand1" d="${iconPath(canvasIcon)}" style="fill: none"
+        stroke="#1976d2" stroke-width="1.5" stroke-linecap="round" stroke-linejoin="round"/></svg>`
+  });
+}
+
 function addCommand(app: JupyterFrontEnd, api: Api, starter: Starter): string {
   const { name, title, summary } = starter;
-  const command = `vgd:start-${name}`;
+  const command = commandOf(starter);
   app.commands.addCommand(command, {
     label: args => (args['isPalette'] === true ? `New Starter: ${title}` : title),
     caption: `${summary} ${needsOf(starter)}`.trim(),
-    icon: new LabIcon({
-      name: `visualgriddev:starter-${name}`,
-      svgstr: `<svg xmlns="http://www.w3.org/2000/svg" width="16" viewBox="0 0 24 24">
-        <path class="jp-icon-brand1" d="${iconPath(starter.icon)}" style="fill: none"
-          stroke="#1976d2" stroke-width="1.5" stroke-linecap="round" stroke-linejoin="round"/></svg>`
-    }),
+    icon: outlineIcon(`starter-${name}`, starter.icon),
     describedBy: {
       args: {
         type: 'object',
@@ -62,7 +106,7 @@ function addCommand(app: JupyterFrontEnd, api: Api, starter: Starter): string {
     },
     execute: async args => {
       const { contents } = app.serviceManager;
-      const folder = textOf(args['cwd']);
+      const folder = folderOf(app, args);
       if (args['asNotebook'] === true) {
         if (starter.install) Notification.warning(needsOf(starter), { autoClose: false });
         const flow = await unpack(api, contents, name, folder);

@@ -53,9 +53,11 @@ export async function unusedName(
   stem: string,
   extension: string
 ): Promise<string> {
-  const taken = await namesIn(contents, folder);
+  // some file systems ignore case, where untitled.ipynb would overwrite Untitled.ipynb
+  const taken = new Set([...(await namesIn(contents, folder))].map(name => name.toLowerCase()));
   let file = stem + extension;
-  for (let number = 2; taken.has(file); number += 1) file = `${stem}-${number}${extension}`;
+  for (let number = 2; taken.has(file.toLowerCase()); number += 1)
+    file = `${stem}-${number}${extension}`;
   return file;
 }
 

@@ -1,0 +1,80 @@
+/** Adds the command that docks a cell's canvas to the right of its notebook, also after a reload. */
+
+import type { ILayoutRestorer } from '@jupyterlab/application';
+import { WidgetTracker } from '@jupyterlab/apputils';
+import { textOf } from '../../model/entry.js';
+import { NO_ARGUMENTS } from '../commands.js';
+import type { Services } from '../output/FlowOutput.js';
+import { isNotebook } from '../output/notebook.js';
+import { SaveQueue } from '../output/saveQueue.js';
+import { DockedCanvas } from './DockedCanvas.js';
+import { DOCK_CANVAS, dockOf } from './docks.js';
+
+const SAVE_NOTEBOOK = 'vgd:save-docked-notebook';
+
+export function addDocking(services: Services, restorer: ILayoutRestorer | null): void {
+  const { app } = services;
+  const tracker = new WidgetTracker<DockedCanvas>({ namespace: 'vgd-dock' });
+
+  /** Prefers the active view of a notebook, and opens one if there is none. */
+  const notebookAt = async (path: string): Promise<unknown> => {
+    const widgets = [app.shell.currentWidget, ...app.shell.widgets('main')];
+    const view = widgets.filter(isNotebook).find(({ context }) => context.path === path);
+    return (
+      view ??
+      ((await app.commands.execute('docmanager:open', { path, factory: 'Notebook' })) as unknown)
+    );
+  };
+
+  app.commands.addCommand(DOCK_CANVAS, {
+    label: 'Dock Canvas Beside Notebook',
+    describedBy: {
+      args: {
+        type: 'object',
+        properties: {
+          path: { type: 'string', description: 'The path of the notebook' },
+          cell: { type: 'string', description: 'The ID of the cell that shows the flow' },
+          title: { type: 'string', description: 'The name of the flow' }
+        }
+      }
+    },
+    execute: async args => {
+      if (!services.canDock()) return null;
+      const notebook = await notebookAt(textOf(args['path']));
+      if (!isNotebook(notebook)) return null;
+      const address = { cell: textOf(args['cell']), title: textOf(args['title']) };
+      const existing = dockOf(notebook, address);
+      if (existing) return existing;
+      const sibling = tracker.find(each => each.notebook === notebook);
+      const dock = new DockedCanvas(services, notebook, address);
+      await tracker.add(dock);
+      app.shell.add(dock, 'main', {
+        ref: (sibling ?? notebook).id,
+        mode: sibling ? 'tab-after' : 'split-right',
+        activate: false
+      });
+      const save = (): void => void tracker.save(dock);
+      dock.title.changed.connect(save);
+      notebook.context.pathChanged.connect(save, dock);
+      return dock;
+    }
+  });
+
+  // JupyterLab's own command saves only the document of the active tab.
+  app.commands.addCommand(SAVE_NOTEBOOK, {
+    label: 'Save Notebook of Docked Canvas',
+    describedBy: { args: NO_ARGUMENTS },
+    execute: () => {
+      const context = tracker.currentWidget?.notebook.context;
+      if (context && !context.model.collaborative) SaveQueue.of(context).again();
+    }
+  });
+  app.commands.addKeyBinding({ command: SAVE_NOTEBOOK, keys: ['Accel S'], selector: '.vgd-dock' });
+
+  void restorer?.restore(tracker, {
+    command: DOCK_CANVAS,
+    args: ({ notebook, address }) => ({ path: notebook.context.path, ...address }),
+    name: ({ notebook, address }) => `${notebook.context.path}:${address.cell}:${address.title}`,
+    when: app.serviceManager.ready
+  });
+}
