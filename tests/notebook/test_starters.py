@@ -63,7 +63,7 @@ def test_a_starter_has_no_findings_and_names_the_extra_of_its_nodes(unpack, name
 
 def test_the_table_report_writes_its_page(unpack, tmp_path):
     with unpack("table-report").run():
-        wait_for_page(tmp_path, "median tip percentage")
+        wait_for_page(tmp_path, "median_tip_percent")
 
 
 def test_the_sensor_raises_an_alarm(unpack):
