@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import json
+from pathlib import Path
+
 from hypothesis import given
 from hypothesis import strategies as st
 
+from vgd_kernel.model.document.geometry import node_height, node_width, port_share
 from vgd_kernel.model.document.layout import FIRST_X, PICTURE_Y, STEP_X, STEP_Y, free_spot, place
 
 
@@ -24,6 +28,18 @@ def test_a_node_that_has_a_place_keeps_it_and_the_others_stand_below() -> None:
     places = place([node("a", "b", x=5, y=900), node("b")])
     assert places["a"] == (5, 900)
     assert places["b"][1] > 900
+
+
+def test_nodes_have_the_sizes_and_ports_that_the_canvas_draws() -> None:
+    fixture = Path(__file__).parents[1] / "web" / "fixtures" / "geometry.json"
+    geometry = json.loads(fixture.read_text("utf-8"))
+    for case in geometry["widths"]:
+        assert node_width(case["label"], has_summary=case["hasSummary"]) == case["width"]
+    for case in geometry["heights"]:
+        outputs, height = case["outputs"], case["height"]
+        assert node_height(outputs) == height
+        ports = [round(height * port_share(port, outputs)) for port in range(outputs)]
+        assert ports == case["ports"]
 
 
 def test_a_loop_is_placed_too() -> None:

@@ -52,6 +52,7 @@ import { useFullPalette } from './subflow/usePalette.js';
 import { Toolbar } from './Toolbar.js';
 import { ViewTools } from './ViewTools.js';
 import { clipboardHandlers } from './useClipboard.js';
+import { RoutesContext, useRoutes, useTidyStore } from './useTidyStore.js';
 import { useUi, type UiState } from './ui.js';
 import { offerKey } from './unusedKeys.js';
 import { renderSlot, SLOTS } from './slots.js';
@@ -103,7 +104,9 @@ export function FlowEditor(props: FlowEditorProps): JSX.Element {
 }
 
 function Inner(props: FlowEditorProps): JSX.Element {
-  const { store, live, host, dark, initial, onView, onCommands } = props;
+  const { live, host, dark, initial, onView, onCommands } = props;
+  const store = useTidyStore(props);
+  const routes = useRoutes(store);
   const snapshot = useSnapshot(store);
   const palette = useFullPalette(props.palette, snapshot.entries);
   const ui = useUi(initial ?? {});
@@ -244,7 +247,11 @@ function Inner(props: FlowEditorProps): JSX.Element {
       </div>
     </EditorContext.Provider>
   );
-  return <ServicesContext.Provider value={services}>{content}</ServicesContext.Provider>;
+  return (
+    <ServicesContext.Provider value={services}>
+      <RoutesContext.Provider value={routes}>{content}</RoutesContext.Provider>
+    </ServicesContext.Provider>
+  );
 }
 
 function runnerOf(scope: () => Scope): CommandRunner {

@@ -1,11 +1,13 @@
 /** Renders a wire as a curve that shows message traffic and avoids nodes and chart previews. */
 
-import { BaseEdge, getBezierPath, type EdgeProps } from '@xyflow/react';
-import { memo, useMemo, type JSX } from 'react';
+import { BaseEdge, getBezierPath, useStore, type EdgeProps } from '@xyflow/react';
+import { memo, useContext, useMemo, type JSX } from 'react';
 import { CURVATURE, detour } from '../model/detour.js';
+import { routePath } from '../model/routePath.js';
 import type { Wire } from './elements.js';
 import { WireFlow } from './overlay/WireFlow.js';
 import { useObstacles } from './stage/useObstacles.js';
+import { RoutesContext } from './useTidyStore.js';
 
 export const WireEdge = memo(function WireEdge(props: EdgeProps<Wire>): JSX.Element {
   const { sourceX, sourceY, targetX, targetY } = props;
@@ -14,7 +16,14 @@ export const WireEdge = memo(function WireEdge(props: EdgeProps<Wire>): JSX.Elem
     [sourceX, sourceY, targetX, targetY]
   );
   const obstacles = useObstacles(ends, props.source, props.target);
-  const route = useMemo(() => detour(ends, CURVATURE, obstacles), [ends, obstacles]);
+  const reserved = useContext(RoutesContext).get(props.id);
+  const isDragged = useStore(({ nodeLookup }) =>
+    [props.source, props.target].some(id => reserved && nodeLookup.get(id)?.dragging)
+  );
+  const route = useMemo(
+    () => (reserved && !isDragged ? routePath(ends, reserved) : detour(ends, CURVATURE, obstacles)),
+    [ends, obstacles, reserved, isDragged]
+  );
   const [curve, x, y] = getBezierPath({ ...props, curvature: CURVATURE });
   const path = route?.path ?? curve;
   const middle = route?.middle ?? { x, y };

@@ -33,9 +33,16 @@ import { detachNodes, isChainSection } from '../model/rewire.js';
 import { framesOf, place, regroup, shifted } from '../model/move.js';
 import { isPort } from '../model/ports.js';
 import { clearOf, insertIntoWire, keepClear } from '../model/insertIntoWire.js';
+import { keepingInputs } from '../model/inputOrder.js';
 import { Refusal } from '../model/refusal.js';
 import { definitionOf, containsSubflow, isSubflow } from '../model/subflows.js';
-import { checkWire } from '../model/checkWire.js';
+import {
+  checkWireTo,
+  connect,
+  freeUnwiredInputs,
+  inputOfWire,
+  type JoinInput
+} from '../model/joinInputs.js';
 import { arrangedPlaces } from './autoLayout.js';
 import { copySecrets } from './copiedSecrets.js';
 import { sizing, wireId, type CanvasNode, type Wire } from './elements.js';
@@ -45,7 +52,6 @@ import { prefersReducedMotion } from './animation.js';
 import { noteUsed } from './palette/preferences.js';
 import { releaseNode } from './focus.js';
 import { isList } from './panels/index.js';
-import { reasonOf } from '../model/reason.js';
 import { SLOTS } from './slots.js';
 import { View, type Neighbors } from './view.js';
 import type { EditorState } from './state.js';
@@ -65,6 +71,8 @@ interface InitialWiring {
   readonly from?: { readonly node: string; readonly port: number } | null;
   /** The downstream node. */
   readonly before?: string;
+  /** The input of that node, if it is a join. By default, the free one. */
+  readonly input?: JoinInput | undefined;
   /** Values in place of its defaults. */
   readonly fields?: JsonObject | undefined;
   /** The path of the field that gets the focus. */
@@ -95,7 +103,11 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       return;
     }
     try {
-      store.change(command, merge);
+      const before = store.getSnapshot().byId;
+      store.change(writer => {
+        command(writer);
+        freeUnwiredInputs(writer, now().palette, before);
+      }, merge);
       const { byId } = store.getSnapshot();
       releaseNode(id => !isPort(id) && tabOf(byId.get(id) ?? MISSING) !== now().ui.tab);
     } catch (error) {
@@ -139,7 +151,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     add: (
       typeName: string,
       at?: Point,
-      { into, others, from, before, fields, focus }: InitialWiring = {}
+      { into, others, from, before, input, fields, focus }: InitialWiring = {}
     ): string | null => {
       const { palette, graph } = now();
       const type = palette.get(typeName);
@@ -177,12 +189,18 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         if (from && type.inputs > 0) {
           addWire(writer, { source: from.node, port: from.port, target: id });
         }
-        if (before && hasOutputs) addWire(writer, { source: id, port: 0, target: before });
+        if (before && hasOutputs) {
+          connect(writer, palette, { source: id, port: 0, target: before }, input);
+        }
         keepClear(writer, id, sizing(palette));
         const frames = framesOf(writer.entries(), ui.tab, sizing(palette));
         regroup(writer, new Set([id]), frames, sizing(palette));
       });
       graph.select([id]);
+      const added = now().store.getSnapshot().byId.get(id);
+      if (added && now().host.code?.state().isAutomatic) {
+        view.include(tabOf(added), { x: Number(added['x']), y: Number(added['y']) });
+      }
       noteUsed(typeName);
       // a junction has no settings, and a comment is written on the canvas
       if (id && type.type !== 'junction' && type.type !== 'comment') {
@@ -201,7 +219,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       const id = actions.add(typeName, inRow ?? place.at, place);
       const inserted = id && place.into ? store.getSnapshot().byId.get(id) : undefined;
       const at = inserted ? { x: Number(inserted['x']), y: Number(inserted['y']) } : inRow;
-      if (id && at) view.include(ui.tab, at);
+      if (id && at && !now().host.code?.state().isAutomatic) view.include(ui.tab, at);
     },
 
     /** Opens the chooser for the node after this one. */
@@ -212,31 +230,34 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
       ui.set({ chooser: { kind: 'add', at, unpointed: true, from: { node, port: 0 } } });
     },
 
-    wire: (ends: WireEnds): void => {
+    wire: (ends: WireEnds, input?: JoinInput): void => {
       const { snapshot, palette, live } = now();
-      const check = checkWire(ends, snapshot.byId, palette);
+      const check = checkWireTo(ends, input, snapshot.byId, palette);
       if (!check.allowed) {
         live.say('warn', check.reason);
         return;
       }
       change(writer => {
-        addWire(writer, ends);
+        connect(writer, palette, ends, input);
       });
       if (check.warning) live.say('info', check.warning);
     },
 
     /** Reconnects a wire. Does nothing if its ends are unchanged. */
-    rewire: (old: WireEnds, ends: WireEnds): void => {
-      if (wireId(old) === wireId(ends)) return;
+    rewire: (old: WireEnds, ends: WireEnds, chosenInput?: JoinInput): void => {
       const { snapshot, palette, live } = now();
-      const check = checkWire(ends, snapshot.byId, palette);
+      const oldInput = inputOfWire(old, palette, id => snapshot.byId.get(id));
+      const input = chosenInput ?? (old.target === ends.target ? oldInput : undefined);
+      const isSameWire = wireId(old) === wireId(ends);
+      if (isSameWire && input === oldInput) return;
+      const check = checkWireTo(ends, input, snapshot.byId, palette);
       if (!check.allowed) {
         live.say('warn', check.reason);
         return;
       }
       change(writer => {
-        removeWire(writer, old);
-        addWire(writer, ends);
+        if (!isSameWire) removeWire(writer, old);
+        connect(writer, palette, ends, input);
       });
     },
 
@@ -315,29 +336,20 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
     },
 
     arrange: (): void => {
-      const { host, live } = now();
-      host.extras().then(
-        extras => {
-          const { graph, palette } = now();
-          const chosen = graph.selected.size > 1 ? graph.selected : null;
-          const places = arrangedPlaces(
-            graph.nodes,
-            chosen,
-            palette,
-            extras.arrange,
-            view.footerOf
-          );
-          graph.glide();
-          change(writer => {
-            place(writer, places, sizing(palette));
-          });
-          if (!chosen) setTimeout(view.begin, prefersReducedMotion() ? 0 : 320);
-        },
-        (error: unknown) => {
-          const reason = reasonOf(error);
-          live.say('error', `Could not arrange the nodes: ${reason}`);
-        }
-      );
+      const { graph, host, palette } = now();
+      if (host.code?.state().isAutomatic) {
+        view.begin(); // it is arranged already, and storing the positions would end that
+        return;
+      }
+      const chosen = graph.selected.size > 1 ? graph.selected : null;
+      const places = arrangedPlaces(graph.nodes, chosen, palette, view.footerOf);
+      graph.glide();
+      change(writer => {
+        keepingInputs(writer, () => {
+          place(writer, places, sizing(palette));
+        });
+      });
+      if (!chosen) setTimeout(view.begin, prefersReducedMotion() ? 0 : 320);
     },
 
     zoom: (direction: 1 | -1): void => {

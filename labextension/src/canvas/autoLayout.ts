@@ -3,7 +3,6 @@
 import { arrangeGroups } from '../model/groupLayout.js';
 import type { Point } from '../model/geometry.js';
 import { boxOf, type Box, type SizeOf } from '../model/groups.js';
-import type { Arrange } from '../model/layout.js';
 import type { Palette } from '../model/palette.js';
 import { downTo, withFooter, type FooterOf } from '../model/previewSpace.js';
 import { sizing, type CanvasNode } from './elements.js';
@@ -27,7 +26,6 @@ export function arrangedPlaces(
   nodes: readonly CanvasNode[],
   chosen: ReadonlySet<string> | null,
   palette: Palette,
-  arrange: Arrange,
   footerOf: FooterOf
 ): ReadonlyMap<string, Point> {
   const moved = nodes
@@ -36,7 +34,7 @@ export function arrangedPlaces(
     .map(node => node.data.entry);
   const size = sizing(palette);
   const groups = nodes.filter(node => node.type === 'frame').map(node => node.data.entry);
-  const places = arrangeGroups({ nodes: moved, groups, sizeOf: size, footerOf, arrange });
+  const places = arrangeGroups({ nodes: moved, groups, sizeOf: size, footerOf });
   if (!chosen) {
     const boxes = moved.map(entry => {
       return withFooter(boxOf({ ...entry, ...places.get(entry.id) }, size), footerOf(entry));

@@ -2,14 +2,19 @@
 
 import type { Edge, Node } from '@xyflow/react';
 import { isPlaced, tabOf, wiresOf, type Entry, type WireEnds } from '../model/entry.js';
+import { hasTwoInputs, inputOfWire, JOIN_INPUTS, type JoinInput } from '../model/joinInputs.js';
 import { nodeLabel } from '../model/labels.js';
+import type { LiveStore } from '../model/live.js';
 import { ancestorsOf, isGroup, type SizeOf } from '../model/groups.js';
 import type { Size } from '../model/geometry.js';
 import { countInputs, countOutputs, type NodeType, type Palette } from '../model/palette.js';
 import { parsePort, portEntries, wiresInto } from '../model/ports.js';
+import { NO_FOOTER, PREVIEW, type FooterOf } from '../model/previewSpace.js';
 import { definitionOf } from '../model/subflows.js';
+import { wireId } from '../model/wires.js';
+import { nodeLines } from '../model/summaries.js';
 import { noteSize } from './note/note.js';
-import { JUNCTION, JUNCTION_PORTS, nodeHeight, nodeWidth, PORT, portsOf } from './size.js';
+import { handleOfInput, JUNCTION, JUNCTION_PORTS, nodeHeight, nodeWidth, PORT, portsOf } from './size.js';
 
 export interface NodeData extends Record<string, unknown> {
   readonly entry: Entry;
@@ -22,9 +27,7 @@ export type CanvasNode = Node<NodeData, 'flow' | 'frame' | 'junction' | 'note' |
 
 export type Wire = Edge<{ ends: WireEnds }, 'wire'>;
 
-export function wireId({ source, port, target }: WireEnds): string {
-  return `${source}/${port}/${target}`;
-}
+export { wireId };
 
 type Kind = CanvasNode['type'];
 
@@ -76,7 +79,7 @@ export function sizeOf(entry: Entry, palette: Palette): Size {
       const type = palette.get(entry.type);
       const label = nodeLabel(entry, type) + (definitionOf(entry) ? ENTER : '');
       return {
-        width: nodeWidth(entry['l'] === false ? null : label),
+        width: nodeWidth(entry['l'] === false ? null : label, type?.hasSummary),
         height: nodeHeight(countOutputs(entry, type))
       };
     }
@@ -87,6 +90,14 @@ export function sizing(palette: Palette): SizeOf {
   return entry => sizeOf(entry, palette);
 }
 
+/** The size of the preview that a node displays or will display. */
+export function footers(palette: Palette, live: LiveStore): FooterOf {
+  return entry => {
+    const draws = palette.get(entry.type)?.displays === true && entry['d'] !== true;
+    return draws || live.display(entry.id) ? PREVIEW : NO_FOOTER;
+  };
+}
+
 /** Converts an entry to a node with its size and ports, so that it need not be measured. */
 export function nodeOf(
   entry: Entry,
@@ -94,7 +105,7 @@ export function nodeOf(
   get: (id: string) => Entry | undefined
 ): CanvasNode {
   const kind = kindOf(entry);
-  const data = dataOf(entry, palette);
+  const data = dataOf(entry, palette, get);
   const size = sizeOf(entry, palette);
   const base = {
     ...{ id: entry.id, type: kind, data, ...size, measured: size },
@@ -116,18 +127,21 @@ export function nodeOf(
   }
 }
 
-/** A node's ARIA label: its name, its type and whether it is disabled. */
+/** A node's ARIA label: its name, its type, its summary and whether it is disabled. */
 function ariaLabelOf(entry: Entry, { type }: NodeData): string {
   const kind = type?.label ?? entry.type;
   const name = nodeLabel(entry, type);
-  return [name === kind ? name : `${name}, ${kind}`, entry['d'] === true ? 'disabled' : '']
+  const { summary } = nodeLines(entry, type);
+  const state = entry['d'] === true ? 'disabled' : '';
+  return [name === kind ? name : `${name}, ${kind}`, summary === kind ? '' : summary, state]
     .filter(Boolean)
     .join(', ');
 }
 
-function dataOf(entry: Entry, palette: Palette): NodeData {
+function dataOf(entry: Entry, palette: Palette, get: Lookup): NodeData {
   const type = palette.get(entry.type);
-  return { entry, type, inputs: inputsOf(entry, palette), outputs: outputsOf(entry, palette) };
+  const inputs = hasTwoInputs(entry, type, get) ? 2 : inputsOf(entry, palette);
+  return { entry, type, inputs, outputs: outputsOf(entry, palette) };
 }
 
 function inputsOf(entry: Entry, palette: Palette): number {
@@ -170,10 +184,10 @@ function allWires(entry: Entry): readonly Wire[] {
 /** Caches labeled wires, so that they keep their identity while their labels are unchanged. */
 const labeledWires = new WeakMap<Wire, Wire>();
 
-function withName(wire: Wire, ariaLabel: string): Wire {
+function withName(wire: Wire, ariaLabel: string, targetHandle: string): Wire {
   const known = labeledWires.get(wire);
-  if (known?.ariaLabel === ariaLabel) return known;
-  const named = { ...wire, ariaLabel };
+  if (known?.ariaLabel === ariaLabel && known.targetHandle === targetHandle) return known;
+  const named = { ...wire, ariaLabel, targetHandle };
   labeledWires.set(wire, named);
   return named;
 }
@@ -190,7 +204,9 @@ export function wiresBetween(entries: readonly Entry[], palette: Palette): Wire[
       const port = wire.data?.ends.port ?? 0;
       if (!source || !target || port >= outputs || inputsOf(target, palette) === 0) return [];
       const from = outputs > 1 ? `${nameOf(source)}, output ${port + 1},` : nameOf(source);
-      return [withName(wire, `Wire from ${from} to ${nameOf(target)}`)];
+      const input = wire.data && inputOfWire(wire.data.ends, palette, id => ends.get(id));
+      const to = input ? `${nameOf(target)}, ${input} table` : nameOf(target);
+      return [withName(wire, `Wire from ${from} to ${to}`, handleOfInput(input))];
     })
   );
 }

@@ -1,5 +1,5 @@
 /**
- * Types for the lazily loaded parts of the editor, such as code editors and layout.
+ * Types for the lazily loaded parts of the editor, such as code editors.
  *
  * Features add their own members, and `extras/index.ts` implements them. A notebook loads the code
  * from the kernel over the comm, and a JupyterLab document loads it as a separate chunk.
@@ -8,7 +8,6 @@
 import type { Completions } from '../model/completion.js';
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
-import type { Arrange } from '../model/layout.js';
 import type { LiveStore } from '../model/live.js';
 import type { Palette } from '../model/palette.js';
 import type { Browse } from '../model/schema.js';
@@ -16,8 +15,6 @@ import type { Browse } from '../model/schema.js';
 export interface Extras {
   /** Puts a code editor into an element, at its end. */
   codeEditor(parent: HTMLElement, options: CodeOptions): CodeEditor;
-  /** Places nodes by their wires (dagre). */
-  readonly arrange: Arrange;
   /** Fills an element with the files of the kernel, to choose one. */
   fileList(parent: HTMLElement, options: FileListOptions): void;
   /** Adds the nodes that open files from the desktop, or paths of JupyterLab's file browser. */

@@ -1,14 +1,17 @@
 /**
  * Computes node sizes and port positions. Sizes are multiples of twice the grid step, so a node
- * centered on the grid also has its edges on it.
+ * centered on the grid also has its edges on it. `vgd_kernel/model/document/geometry.py` computes
+ * the same, so a width is estimated from the characters and does not depend on a font.
  */
 
 import { Position, type NodeHandle } from '@xyflow/react';
 import type { Size } from '../model/geometry.js';
+import { JOIN_INPUTS, type JoinInput } from '../model/joinInputs.js';
 
 const STEP = 20;
 const MIN_HEIGHT = 40;
 const MIN_WIDTH = 100;
+const MIN_SUMMARY_WIDTH = 160;
 /** A label that needs more room is cut. */
 export const MAX_WIDTH = 240;
 
@@ -18,16 +21,21 @@ const PORT_STEP = 16;
 const HANDLE = 10;
 const BORDER = 1;
 
-/** The assumed character width when text cannot be measured. */
-const CHARACTER = 7.2;
+/** East Asian scripts and emoji begin at this code point. */
+const FIRST_FULL_WIDTH = 0x2e80;
 
-let context: CanvasRenderingContext2D | null | undefined;
 const widths = new Map<string, number>();
 
 const stepped = (size: number): number => Math.ceil(size / STEP) * STEP;
 
+/** A second line fits into the smallest height. */
 export function nodeHeight(outputs: number): number {
   return Math.max(MIN_HEIGHT, stepped(8 + PORT_STEP * outputs));
+}
+
+/** How far down its side of the node a port is, from 0 to 1. */
+export function portShare(port: number, count: number): number {
+  return (port + 1) / (count + 1);
 }
 
 /** The port positions of a node, so that wires can end at nodes that are not rendered. */
@@ -42,13 +50,21 @@ export function portsOf(
   const left = BORDER - HANDLE / 2;
   const right = width - BORDER - HANDLE / 2;
   const sources = Array.from({ length: outputs }, (_, port): NodeHandle => {
-    const share = (port + 1) / (outputs + 1);
+    const share = portShare(port, outputs);
     const place = { x: right, y: y(share) };
     return { ...size, ...place, id: `out-${port}`, type: 'source', position: Position.Right };
   });
-  if (inputs === 0) return sources;
-  const target = { x: left, y: y(0.5), id: 'in', position: Position.Left };
-  return [{ ...size, ...target, type: 'target' }, ...sources];
+  const targets = Array.from({ length: inputs }, (_, port): NodeHandle => {
+    const id = handleOfInput(inputs > 1 ? JOIN_INPUTS[port] : undefined);
+    const place = { x: left, y: y(portShare(port, inputs)) };
+    return { ...size, ...place, id, type: 'target', position: Position.Left };
+  });
+  return [...targets, ...sources];
+}
+
+/** The ID of a node's only input, or of one of the two inputs of a join. */
+export function handleOfInput(input: JoinInput | undefined): string {
+  return input ? `in-${input}` : 'in';
 }
 
 /** A dot where wires meet, and a port of a subflow seen from inside. */
@@ -62,20 +78,23 @@ export const JUNCTION_PORTS: NodeHandle[] = [
 ];
 
 /** Null: the label is not shown. */
-export function nodeWidth(label: string | null): number {
+export function nodeWidth(label: string | null, hasSummary = false): number {
   if (label === null) return MIN_HEIGHT;
-  const known = widths.get(label);
-  if (known !== undefined) return known;
-  const width = Math.min(MAX_WIDTH, Math.max(MIN_WIDTH, stepped(textWidth(label) + BESIDE_LABEL)));
-  widths.set(label, width);
-  return width;
+  const needed = widths.get(label) ?? stepped(textWidth(label) + BESIDE_LABEL);
+  widths.set(label, needed);
+  return Math.min(MAX_WIDTH, Math.max(hasSummary ? MIN_SUMMARY_WIDTH : MIN_WIDTH, needed));
 }
 
 function textWidth(text: string): number {
-  if (context === undefined) {
-    context = document.createElement('canvas').getContext('2d');
-    const family = getComputedStyle(document.body).getPropertyValue('--jp-ui-font-family');
-    if (context) context.font = `13px ${family || 'system-ui, sans-serif'}`;
-  }
-  return context?.measureText(text).width ?? text.length * CHARACTER;
+  let width = 0;
+  for (const character of text) width += characterWidth(character);
+  return width;
+}
+
+/** The width at 13 pixels in the widest of the usual sans-serif fonts. */
+function characterWidth(character: string): number {
+  if ("fijlrtI .,:;'!|()[]/-".includes(character)) return 4.5;
+  const isFullWidth = (character.codePointAt(0) ?? 0) >= FIRST_FULL_WIDTH;
+  if ('mwMW@%'.includes(character) || isFullWidth) return 13;
+  return character === character.toLowerCase() ? 8 : 9.5;
 }

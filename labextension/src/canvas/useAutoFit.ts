@@ -1,6 +1,7 @@
 /** Fits a tab to the view until the user interacts, and preserves the zoom afterward. */
 
 import { useEffect, useRef, type RefObject } from 'react';
+import { useCode } from './code/link.js';
 import { useEditor } from './context.js';
 import type { Graph } from './graph.js';
 import { focusedElement } from './shadowDom.js';
@@ -11,13 +12,18 @@ const INTERACTIONS = ['pointerdown', 'keydown', 'click', 'wheel'] as const;
 
 /**
  * Fits the view on a tab's first render, during page layout, when a node displays its first chart,
- * and when a cell or collaborator adds nodes. When a panel opens or the window is resized, the view
+ * and when a cell or collaborator adds nodes or changes an automatic layout. When a panel opens or the window is resized, the view
  * pans and keeps its zoom.
  */
 export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: string): void {
-  const { actions, live, scope } = useEditor();
+  const { actions, host, live, scope } = useEditor();
   const { view } = actions;
   const count = graph.nodes.length;
+  const isAutomatic = useCode(host.code, state => state.isAutomatic);
+  const places = isAutomatic
+    ? graph.nodes.map(({ data: { entry } }) => [entry['x'], entry['y']])
+    : [];
+  const layout = places.join();
   const interacted = useRef(false);
 
   useEffect(() => {
@@ -48,7 +54,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
     return () => {
       cancelAnimationFrame(frame);
     };
-  }, [count, tab, view, stage]);
+  }, [count, layout, tab, view, stage]);
 
   useEffect(() => {
     const element = stage.current;

@@ -13,7 +13,7 @@ import type { NodeType } from '../model/palette.js';
 import { downTo, NO_FOOTER, PREVIEW, withFooter } from '../model/previewSpace.js';
 import { nodeWidth } from './size.js';
 import { beside, endOfRow, isAfter, wrapped } from '../model/rowPlacement.js';
-import { shownEntries, sizing, type CanvasNode, type Wire } from './elements.js';
+import { footers, shownEntries, sizing, type CanvasNode, type Wire } from './elements.js';
 import { prefersReducedMotion } from './animation.js';
 import { placePreviews } from './stage/previews.js';
 import type { EditorState } from './state.js';
@@ -25,11 +25,8 @@ const GLIDE_MS = 200;
 /** The maximum zoom when fitting a tab or a selection. */
 const MAX_ZOOM = { all: 1, some: 1.5 };
 
-/** The smallest zoom at which the status of a node can be read. */
+/** The smallest zoom at which the status of a node can be read. Only the user goes below it. */
 const READABLE = 0.8;
-
-/** The smallest zoom at which a flow that the user is extending is still shown whole. */
-const LEGIBLE = 0.5;
 
 /** Room around a node, for its button and the beginning of its wires. */
 const BESIDE = 40;
@@ -39,6 +36,11 @@ const LINE: Size = { width: 130, height: 20 };
 
 /** A new node whose name is not known yet, with some room around it. */
 const NEW = { w: 140, h: 50 };
+
+/** The width of the largest flow that a stage shows whole and readable. */
+export function readableWidth(stageWidth: number): number {
+  return (stageWidth - 2 * parseInt(PADDING.x)) / READABLE;
+}
 
 type Parts = Pick<EditorState, 'graph' | 'host' | 'live' | 'palette' | 'snapshot' | 'store' | 'ui'>;
 
@@ -139,7 +141,7 @@ export class View {
     );
     const anchor = neighbor ? box(neighbor) : endOfRow(steps.map(box), at);
     if (!anchor) return undefined;
-    const w = Math.max(NEW.w, nodeWidth(type.label));
+    const w = Math.max(NEW.w, nodeWidth(type.label, type.hasSummary));
     const own = withFooter(
       { x: -w / 2, y: -NEW.h / 2, w, h: NEW.h },
       type.displays ? PREVIEW : NO_FOOTER
@@ -153,7 +155,7 @@ export class View {
     });
     const next = beside(before ? anchor : room, before ? -1 : 1, own, others, at);
     // the stage's size is not yet measured after a form has closed
-    const width = (this.stage.getState().domNode?.clientWidth ?? Infinity) / READABLE - 2 * BESIDE;
+    const width = readableWidth(this.stage.getState().domNode?.clientWidth ?? Infinity);
     const mayWrap = from && !at && !(neighbor && this.footerOf(neighbor.data.entry).height); // a wire cannot turn back under a chart
     return (mayWrap && wrapped(own, next, [...others, room], width)) || next;
   };
@@ -163,12 +165,12 @@ export class View {
     this.hasAdded = true;
     this.measure();
     const { width, height } = this.extent;
-    const view = this.flow.getViewport();
+    const shown = this.flow.getViewport();
+    const view = this.whole(shown.zoom) ?? shown;
     const dx = shift(spanOf(x - NEW.w / 2, NEW.w, view.x, view.zoom), width);
     const dy = shift(spanOf(y - NEW.h / 2, NEW.h, view.y, view.zoom), height);
-    const whole = this.whole(view.zoom);
-    if (width === 0 || (dx === 0 && dy === 0 && !whole)) return;
-    const moved = whole ?? { ...view, x: view.x + dx, y: view.y + dy };
+    if (width === 0 || (dx === 0 && dy === 0 && view === shown)) return;
+    const moved = { ...view, x: view.x + dx, y: view.y + dy };
     this.save(tab, moved);
     this.glide(moved, 0);
   };
@@ -176,8 +178,7 @@ export class View {
   /** The size of the preview that a node displays or will display. */
   footerOf = (entry: Entry): Size => {
     const { live, palette } = this.now();
-    const draws = palette.get(entry.type)?.displays === true && entry['d'] !== true;
-    return draws || live.display(entry.id) ? PREVIEW : NO_FOOTER;
+    return footers(palette, live)(entry);
   };
 
   /** The visible area in flow coordinates. */
@@ -191,7 +192,8 @@ export class View {
   missingHeight = (): number => {
     const { width, height } = this.stage.getState();
     const { w, h } = this.box(this.entries());
-    const zoom = Math.min(MAX_ZOOM.all, (width - 2 * parseInt(PADDING.x)) / w);
+    const fitting = (width - 2 * parseInt(PADDING.x)) / w;
+    const zoom = Math.min(MAX_ZOOM.all, Math.max(READABLE, fitting));
     return h * zoom + parseInt(PADDING.top) + parseInt(PADDING.bottom) - height;
   };
 
@@ -199,6 +201,12 @@ export class View {
   fit = (ids?: ReadonlySet<string>): void => {
     this.show(() => this.around(ids), GLIDE_MS);
     if (!ids) this.now().host.code?.storeViewport(this.tab, null);
+  };
+
+  /** Pans as if the stage had scrolled by some pixels. */
+  scroll = (by: Point): void => {
+    const { x, y, zoom } = this.flow.getViewport();
+    if (by.x !== 0 || by.y !== 0) void this.flow.setViewport({ x: x - by.x, y: y - by.y, zoom });
   };
 
   /** Centers a point, even on a tab that is not shown yet. */
@@ -226,7 +234,9 @@ export class View {
     const stored = this.saved.has(tab) ? undefined : this.now().host.code?.viewport(tab);
     if (stored) this.save(tab, stored);
     const saved = this.saved.get(tab);
-    if (saved && (working || !saved.find)) this.follow(saved);
+    // a fit to the strip beside a form would outlast the form
+    const hasForm = Boolean(this.now().ui.editing);
+    if (saved && (working || hasForm || !saved.find)) this.follow(saved);
     else this.show(saved?.find ?? this.first, 0);
   };
 
@@ -246,14 +256,20 @@ export class View {
     this.subject = id;
   };
 
+  /** The whole tab if that is readable, or else its start and the selected node. */
   private readonly first = (): Viewport => {
     const whole = this.around();
-    const subject = this.entries(new Set([this.subject]));
-    if (subject.length === 0 || whole.zoom >= READABLE) return whole;
+    const entries = this.entries();
+    if (entries.length === 0 || whole.zoom >= READABLE) return whole;
     const { width, height } = this.stage.getState();
-    const [all, own] = [this.box(this.entries()), this.box(subject)];
-    const x = width / 2 - (all.x + all.w / 2) * READABLE;
-    const y = height / 2 - (all.y + all.h / 2) * READABLE;
+    const all = this.box(entries);
+    const x = Math.max(parseInt(PADDING.x), (width - all.w * READABLE) / 2) - all.x * READABLE;
+    const y = Math.max(parseInt(PADDING.top), (height - all.h * READABLE) / 2) - all.y * READABLE;
+    const subject = this.entries(new Set([this.subject, ...this.now().graph.selected]));
+    const leftmost = entries.toSorted(
+      (a, b) => Number(a['x']) - Number(b['x']) || Number(a['y']) - Number(b['y'])
+    );
+    const own = this.box(subject.length > 0 ? subject : leftmost.slice(0, 1));
     return {
       x: x + shift(spanOf(own.x, own.w, x, READABLE), width),
       y: y + shift(spanOf(own.y, own.h, y, READABLE), height),
@@ -305,15 +321,15 @@ export class View {
     };
     x += shift(spanOf(middle.x, 0, x, zoom), width);
     y += shift(spanOf(middle.y, 0, y, zoom), height);
-    const view = this.whole(zoom) ?? this.withWork({ x, y, zoom }, chosen);
+    const view = this.withWork(this.whole(zoom) ?? { x, y, zoom }, chosen);
     this.saved.set(this.tab, { view, until: 0, find: null, chosen });
     this.glide(view, 0);
   }
 
-  /** The view of a whole tab that the user is extending, if it has outgrown a zoom. */
+  /** The initial view of a tab that the user is extending, if it has outgrown a zoom. */
   private whole(zoom: number): Viewport | undefined {
-    const view = this.hasAdded && !this.now().ui.editing ? this.around() : undefined;
-    return view && view.zoom < zoom && view.zoom >= LEGIBLE ? view : undefined;
+    const view = this.hasAdded && !this.now().ui.editing ? this.first() : undefined;
+    return view && view.zoom < zoom ? view : undefined;
   }
 
   private glide(view: Viewport, duration: number): void {

@@ -154,7 +154,7 @@ function shortest({ from, to }: Ends, boxes: readonly Box[]): Point[] | null {
 const wayTo = (step: Step): Point[] => [...(step.before ? wayTo(step.before) : []), step];
 
 /** Straight lines with round corners. */
-function rounded(points: readonly Point[]): string {
+export function rounded(points: readonly Point[]): string {
   const towards = (from: Point, to: Point): Point => {
     const length = Math.hypot(to.x - from.x, to.y - from.y);
     const part = length === 0 ? 0 : Math.min(RADIUS, length / 2) / length;

@@ -1,10 +1,11 @@
 /** Automatic layout of a tab, group by group, so that no group covers a node outside it. */
 
 import type { Point, Size } from './geometry.js';
-import { wiresOf, type Entry } from './entry.js';
+import { wiresOf, type Entry, type WireEnds } from './entry.js';
 import { frameOf, groupOf, type Box, type SizeOf } from './groups.js';
-import type { Arrange } from './layout.js';
-import { clearedRows, NO_FOOTER, overhang, type FooterOf, type LayoutBox } from './previewSpace.js';
+import { inputOrders } from './inputOrder.js';
+import { layOut, type LayoutGraph, type LayoutNode } from './layout.js';
+import { NO_FOOTER, overhang, type FooterOf, type LayoutBox } from './previewSpace.js';
 
 export interface LayoutInput {
   readonly nodes: readonly Entry[];
@@ -12,7 +13,6 @@ export interface LayoutInput {
   readonly sizeOf: SizeOf;
   /** Returns the size of a node's footer. Defaults to none. */
   readonly footerOf?: FooterOf;
-  readonly arrange: Arrange;
 }
 
 /** A group that is arranged by itself. */
@@ -38,7 +38,7 @@ export function arrangeGroups(all: LayoutInput): ReadonlyMap<string, Point> {
 
 /** @param within The ID of a group, or an empty string for the top level. */
 function layoutLevel(all: LayoutInput, within: string): LevelLayout {
-  const { nodes, groups, sizeOf, footerOf = () => NO_FOOTER, arrange } = all;
+  const { nodes, groups, sizeOf, footerOf = () => NO_FOOTER } = all;
   const known = new Set(groups.map(({ id }) => id));
   const isMember = (entry: Entry): boolean =>
     (known.has(groupOf(entry)) ? groupOf(entry) : '') === within;
@@ -49,30 +49,19 @@ function layoutLevel(all: LayoutInput, within: string): LevelLayout {
     const frame = frameOf(group, members, sizeOf);
     return [{ group, places, frame, foot: overhang(frame, layoutBoxes) }];
   });
-  const vertices = new Map<string, { readonly size: Size; readonly foot: Size }>([
+  const vertices = new Map<string, LayoutNode>([
     ...own.map(entry => [entry.id, { size: sizeOf(entry), foot: footerOf(entry) }] as const),
     ...layouts.map(({ group, frame: { w, h }, foot }) => {
       return [group.id, { size: { width: w, height: h }, foot }] as const;
     })
   ]);
-  const widthOf = (id: string): number => {
-    const { size, foot } = vertices.get(id) ?? { size: NO_FOOTER, foot: NO_FOOTER };
-    return Math.max(size.width, foot.width);
-  };
-  const centers = arrange(verticesOf(all, own, layouts), id => ({
-    width: widthOf(id),
-    height: vertices.get(id)?.size.height ?? 0
-  }));
-  const standing = [...vertices].map(([id, { size, foot }]): LayoutBox => {
+  const centers = layOut({ nodes: vertices, ...connectionsOf(nodes, own, layouts) }).places;
+  const placed = [...vertices].map(([id, { size, foot }]): LayoutBox => {
     const { x, y } = centers.get(id) ?? { x: 0, y: 0 };
-    const box = { x: x - widthOf(id) / 2, y: y - size.height / 2, w: size.width, h: size.height };
+    const box = { x: x - size.width / 2, y: y - size.height / 2, w: size.width, h: size.height };
     return { id, box, foot };
   });
-  const down = clearedRows(standing);
-  const cleared = standing.map(({ id, box, foot }): LayoutBox => {
-    return { id, box: { ...box, y: box.y + (down.get(id) ?? 0) }, foot };
-  });
-  const boxes = new Map(cleared.map(({ id, box }) => [id, box]));
+  const boxes = new Map(placed.map(({ id, box }) => [id, box]));
   const cornerOf = (id: string): Point => boxes.get(id) ?? { x: 0, y: 0 };
   const at = (entry: Entry): Point => {
     const { x, y } = cornerOf(entry.id);
@@ -87,32 +76,29 @@ function layoutLevel(all: LayoutInput, within: string): LevelLayout {
     return { ...group, ...frame, x: frame.x + by.x, y: frame.y + by.y };
   });
   const members = [...own.map(entry => ({ ...entry, ...at(entry) })), ...frames];
-  return { places, members, boxes: cleared };
+  return { places, members, boxes: placed };
 }
 
-/** Nodes and groups as layout vertices. A group has the wires of its members. */
-function verticesOf(
-  { nodes }: LayoutInput,
+/** The wires and input orders of one level, in which a group stands for its members. */
+function connectionsOf(
+  nodes: readonly Entry[],
   own: readonly Entry[],
   layouts: readonly GroupLayout[]
-): Entry[] {
+): Omit<LayoutGraph, 'nodes'> {
   const holder = new Map(own.map(({ id }) => [id, id]));
   for (const { group, places } of layouts) for (const id of places.keys()) holder.set(id, group.id);
-  const vertex = ({ id, type }: Entry, senders: readonly Entry[]): Entry => {
-    const targets = senders.flatMap(sender => wiresOf(sender).flat());
-    const vertices = new Set(targets.flatMap(target => holder.get(target) ?? []));
-    vertices.delete(id);
-    return { id, type, wires: [[...vertices]] };
-  };
-  return [
-    ...own.map(entry => vertex(entry, [entry])),
-    ...layouts.map(({ group, places }) =>
-      vertex(
-        group,
-        nodes.filter(({ id }) => places.has(id))
-      )
+  const wires = nodes.flatMap(entry =>
+    wiresOf(entry).flatMap((targets, port) =>
+      targets.flatMap((id): WireEnds[] => {
+        const [source, target] = [holder.get(entry.id), holder.get(id)];
+        return source && target && source !== target ? [{ source, port, target }] : [];
+      })
     )
-  ];
+  );
+  const orders = inputOrders(nodes).map(order => [
+    ...new Set(order.flatMap(id => holder.get(id) ?? []))
+  ]);
+  return { wires, orders };
 }
 
 function snap(value: number): number {

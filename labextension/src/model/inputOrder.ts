@@ -13,11 +13,75 @@ export function ordersInputs({ type }: Entry): boolean {
 }
 
 function topDown(writer: FlowWriter, id: string): string[] {
-  return writer
-    .entries()
+  return sendersTopDown(writer.entries(), id);
+}
+
+function sendersTopDown(entries: readonly Entry[], id: string): string[] {
+  return entries
     .filter(entry => wiresOf(entry).flat().includes(id))
     .sort((a, b) => Number(a['y']) - Number(b['y']) || Number(a['x']) - Number(b['x']))
     .map(entry => entry.id);
+}
+
+/** The senders of a node in the order in which it reads them, as `in_input_order` sorts them. */
+export function inputsOf(entries: readonly Entry[], id: string): string[] {
+  const byId = new Map(entries.map(entry => [entry.id, entry]));
+  const senders = sendersTopDown(entries, id);
+  const listed = listedInputs(byId.get(id)).filter(each => typeof each === 'string');
+  const places = new Map(
+    senders.filter(each => listed.includes(each)).map(each => [each, listed.indexOf(each)])
+  );
+  // A listed node that is no sender stands for the senders that follow it.
+  for (const [index, start] of listed.entries()) {
+    const reached = new Set([start]);
+    for (const each of reached) {
+      const entry = byId.get(each);
+      if (senders.includes(each)) places.set(each, places.get(each) ?? index);
+      else if (entry) for (const target of wiresOf(entry).flat()) reached.add(target);
+    }
+  }
+  const placeOf = (sender: string): number => places.get(sender) ?? listed.length;
+  return senders.sort((one, other) => placeOf(one) - placeOf(other));
+}
+
+function listedInputs(entry: Entry | undefined): readonly Json[] {
+  const order = entry && ordersInputs(entry) ? entry['order'] : undefined;
+  return Array.isArray(order) ? (order as Json[]) : [];
+}
+
+/**
+ * The senders of each node with several, in the order in which a layout draws them. Any node type
+ * may read them by position. Those lists come first, and never contradict each other.
+ */
+export function inputOrders(entries: readonly Entry[]): string[][] {
+  const counts = new Map<string, number>();
+  for (const entry of entries) {
+    for (const id of new Set(wiresOf(entry).flat())) counts.set(id, (counts.get(id) ?? 0) + 1);
+  }
+  const byPosition: string[][] = [];
+  const byField: string[][] = [];
+  for (const entry of entries.filter(({ id }) => (counts.get(id) ?? 0) > 1)) {
+    const inputs = inputsOf(entries, entry.id);
+    const isJoin = withoutPrefix(entry.type) === 'join tables';
+    const right = inputs.find(id => isJoin && id === entry['right']);
+    if (right) byField.push([...inputs.filter(id => id !== right), right]);
+    else if (listedInputs(entry).length > 0) byField.push(inputs);
+    else byPosition.push(inputs);
+  }
+  return [...byPosition, ...byField];
+}
+
+/** Makes an automatic move, and lists the inputs of each node that would read them otherwise. */
+export function keepingInputs(writer: FlowWriter, move: () => void): void {
+  const entries = writer.entries();
+  const before = entries.filter(ordersInputs).map(entry => {
+    return { id: entry.id, order: entry['order'], inputs: inputsOf(entries, entry.id) };
+  });
+  move();
+  for (const { id, order, inputs } of before) {
+    writer.update(id, { order });
+    if (!sameJson(inputs, inputsOf(writer.entries(), id))) writer.update(id, { order: inputs });
+  }
 }
 
 /** Lists the inputs of a node that has no `order`. Rewire it, and then call `replaceInput`. */

@@ -12,7 +12,6 @@ export const NO_FOOTER: Size = { width: 0, height: 0 };
 /** The size of a preview, including the status and metrics lines above it. */
 export const PREVIEW: Size = { width: 220, height: 160 };
 
-const GRID = 10;
 const STEP = 50;
 
 export interface LayoutBox {
@@ -40,28 +39,6 @@ export function isClear(box: Box, others: readonly Box[]): boolean {
 export function downTo(boxes: readonly Box[], others: readonly Box[]): number {
   let by = 0;
   while (!boxes.every(box => isClear({ ...box, y: box.y + by }, others))) by += STEP;
-  return by;
-}
-
-/** The distance that each box must move down to clear all previews. Rows move together. */
-export function clearedRows(boxes: readonly LayoutBox[]): ReadonlyMap<string, number> {
-  const by = new Map(boxes.map(({ id }) => [id, 0]));
-  const topOf = ({ id, box }: LayoutBox): number => box.y + (by.get(id) ?? 0);
-  for (const item of boxes.toSorted((one, other) => one.box.y - other.box.y)) {
-    const { box, foot } = item;
-    if (foot.height === 0) continue;
-    const top = topOf(item) + box.h;
-    const picture = { x: box.x, y: top, w: Math.max(box.w, foot.width), h: foot.height };
-    const under = boxes.filter(
-      other => topOf(other) > topOf(item) && overlaps(picture, { ...other.box, y: topOf(other) })
-    );
-    if (under.length === 0) continue;
-    const row = Math.min(...under.map(topOf));
-    const shift = Math.ceil((top + foot.height - row) / GRID) * GRID;
-    for (const other of boxes) {
-      if (topOf(other) >= row) by.set(other.id, (by.get(other.id) ?? 0) + shift);
-    }
-  }
   return by;
 }
 

@@ -3,6 +3,10 @@
 import { tabOf, wiresOf, type Entry, type WireEnds } from './entry.js';
 import { portEntries, wiresInto } from './ports.js';
 
+export function wireId({ source, port, target }: WireEnds): string {
+  return `${source}/${port}/${target}`;
+}
+
 export function wiresOn(entries: readonly Entry[], tab: string): WireEnds[] {
   const definition = entries.find(entry => entry.id === tab && entry.type === 'subflow');
   const shown = entries.filter(entry => tabOf(entry) === tab);

@@ -11,6 +11,7 @@ from drawing import end_kernel
 from pycrdt import Doc
 
 from vgd_kernel.model.document.pins import pins_of
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook import base_flow
@@ -263,6 +264,90 @@ flow.gather(one, flow.read_table("2.csv", name="two")).append_tables(name="all")
     assert [(flow.entry(id)["x"], flow.entry(id)["y"]) for id in ("read", "one", "two")] == [
         (read["x"], two["y"]), (one["x"], two["y"]), (two["x"], 900),
     ]  # fmt: skip
+
+
+TABLES = """from vgd_kernel import Flow
+flow = Flow("a")
+one, two = flow.read_table("1.csv", name="one"), flow.read_table("2.csv", name="two")
+flow.gather(one, two).append_tables(name="all")
+"""
+
+
+def places(flow):
+    return {entry["id"]: (entry["x"], entry["y"]) for entry in flow if "x" in entry}
+
+
+def inputs_of_all(flow):
+    senders = [entry["id"] for entry in flow if ["all"] in entry.get("wires", ())]
+    return in_input_order(senders, flow.by_id(), flow.entry("all").get("order"))
+
+
+@pytest.mark.parametrize("order", [["new", "two"], ["two", "new"]])
+def test_an_automatic_layout_stores_nothing_and_a_new_kernel_gives_the_same_flow(lab, order):
+    flow = lab.run(TABLES)
+
+    def add_input(document):
+        document.remove("one")
+        document.insert(flow.entry("two") | {"id": "new", "name": "new", "x": 7, "y": 900})
+        document.update("all", {"order": order})
+
+    view = View(lab, flow)
+    view.finish(edit(view, add_input, is_automatic=True))
+    assert (lab.layouts, flow._session._is_automatic, inputs_of_all(flow)) == ({}, True, order)
+    assert ("order=" in lab.sources["c"]) == (order[0] == "new")
+    lab.restart()
+    fresh = lab.run(lab.sources["c"])
+    assert (places(fresh), inputs_of_all(fresh)) == (places(flow), order)
+
+
+def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(lab):
+    view = View(lab, lab.run(FLOW))
+    view.finish(view.plan(view.change("change", vgd={"pin": PIN}), is_automatic=True))
+    assert [("pin" in row, "x" in row) for row in lab.layouts["a"]["nodes"]] == [(True, False)]
+    lab.restart()
+    flow = lab.run(FLOW)
+    assert (pins_of(flow.entry("change")), flow._session._is_automatic) == (PIN, True)
+    view, before = View(lab, flow), places(flow)
+    view.set("out", y=500)
+    assert not flow._session._is_automatic
+    view.finish(view.plan(view.change("out", y=60), is_automatic=True))
+    assert (places(flow), flow._session._is_automatic) == (before, True)
+    assert all("x" not in row for row in lab.layouts["a"]["nodes"])
+
+
+@pytest.mark.parametrize(
+    ("code", "is_automatic"),
+    [
+        ('flow.read_table("a.csv").plot(x="a", y="b")', True),
+        ('flow.add("inject") >> flow.add("debug")', True),
+        ("flow.after(flow.inject(), flow.inject()).debug()", True),
+        ("flow.inject(at=(5, 5))", False),
+        ('flow.add("inject", y=5)', False),
+        ("flow.inject().move(5, 5)", False),
+        ("flow.group(flow.inject())", False),
+        ("flow.save(path); flow = Flow.load(path)", False),
+    ],
+)
+def test_nodes_that_the_code_or_a_file_places_are_not_laid_out(lab, tmp_path, code, is_automatic):
+    lab.names["path"] = tmp_path / "a.flow.json"
+    assert lab.run(FLOW + code)._session._is_automatic == is_automatic
+
+
+def test_arranging_on_the_canvas_keeps_a_written_order(lab):
+    source = TABLES.replace('name="all"', 'name="all", order=["one", "two"]')
+    flow = lab.run(source)
+    View(lab, flow).set("one", y=900)
+    assert (lab.sources["c"], inputs_of_all(flow)) == (source, ["one", "two"])
+
+
+def test_a_step_that_is_typed_goes_between_the_nodes_that_the_user_placed(lab):
+    view = View(lab, lab.run(FLOW))
+    for id, x in (("start", 300), ("change", 480), ("out", 660)):
+        view.set(id, x=x, y=400)
+    flow = lab.run(FLOW.replace(".change(", ".json().change("))
+    assert places(flow) == {
+        "start": (300, 400), "json": (510, 400), "change": (720, 400), "out": (900, 400),
+    }  # fmt: skip
 
 
 def test_an_edit_from_python_is_written_into_the_cell_or_reverted(lab):

@@ -1,5 +1,6 @@
 import { act, cleanup, fireEvent, screen, waitFor } from '@testing-library/react';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { inputsOf } from '../../../labextension/src/model/inputOrder.js';
 import { showEditor } from './host.js';
 
 const editor = () => screen.getByTestId('flow-editor');
@@ -35,6 +36,29 @@ describe('arranging', () => {
     const { byId } = doc.getSnapshot();
     expect(Number(byId.get('b')?.['x'])).toBeGreaterThan(Number(byId.get('a')?.['x']));
     expect(byId.get('a')?.['y']).toBe(byId.get('b')?.['y']);
+  });
+
+  it.each([
+    [{}, ['b', 'a', 'c']],
+    [{ order: ['c', 'a', 'b'] }, ['c', 'a', 'b']]
+  ])('keeps the order of inputs, with the fields %j', (fields, inputs) => {
+    const step = (id: string, x: number, y: number, target: string) => {
+      return { id, type: 'switch', z: 't', x, y, wires: [[target]] };
+    };
+    const { doc, run } = showEditor([
+      ...FLOW.slice(0, 1),
+      ...[step('first', 100, 200, 'a'), step('a', 300, 200, 'all')],
+      ...[step('b', 100, 100, 'all'), step('c', 100, 300, 'all')],
+      { id: 'all', type: 'append tables', z: 't', x: 500, y: 200, wires: [[]], ...fields }
+    ]);
+    act(() => {
+      run('layout');
+    });
+    const { entries, byId } = doc.getSnapshot();
+    const y = (id: string): number => Number(byId.get(id)?.['y']);
+    expect(inputsOf(entries, 'all')).toEqual(inputs);
+    expect(['a', 'b', 'c'].sort((one, other) => y(one) - y(other))).toEqual(inputs);
+    expect(byId.get('all')?.['order']).toEqual('order' in fields ? inputs : undefined);
   });
 
   it('selects what is connected, of the same type, or the rest', () => {

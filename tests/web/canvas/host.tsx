@@ -8,7 +8,6 @@ import { addFiles } from '../../../labextension/src/extras/droppedFiles.js';
 import { fileList } from '../../../labextension/src/extras/fileList.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { Live } from '../../../labextension/src/model/live.js';
-import { arrange } from '../../../labextension/src/model/layout.js';
 import { fakeHost } from '../fakeHost.js';
 import { ENTRIES, PALETTE } from '../samples.js';
 
@@ -35,7 +34,7 @@ export function showEditor(
     title: 'sample',
     keepKeys: true,
     capabilities: { run: true, stop: true, press: true, deploy: false },
-    extras: () => Promise.resolve({ arrange, codeEditor: vi.fn(), fileList, addFiles }),
+    extras: () => Promise.resolve({ codeEditor: vi.fn(), fileList, addFiles }),
     ...parts
   });
   const runner: { now: CommandRunner | null } = { now: null };

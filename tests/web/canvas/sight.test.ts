@@ -82,9 +82,28 @@ describe('what is seen', () => {
     expect([shown.x, shown.y]).toEqual([x, y]);
   });
 
-  it('opens a large flow fitted to the view', () => {
-    const { view, place } = viewOf(LARGE, 1200, 800);
+  it('does not shrink to the strip beside a form when a chart arrives', () => {
+    const { view, shown, resize, ui } = viewOf(ROW, 1200, 600);
     view.open('t');
+    const before = { ...shown };
+    ui.editing = 'b';
+    resize({ width: 300 });
+    view.open('t');
+    expect(shown.zoom).toBe(before.zoom);
+    ui.editing = null;
+    resize({ width: 1200 });
+    expect(shown).toEqual(before);
+  });
+
+  it('opens a large flow readable at its start or its selection, and fits it on request', () => {
+    const { view, shown, place, graph } = viewOf(LARGE, 1200, 800);
+    const isSeen = ([x = -1, y = -1]: number[]) => x > 0 && x < 1200 && y > 0 && y < 800;
+    view.open('t');
+    expect([shown.zoom, isSeen(place(100, 100))]).toEqual([0.8, true]);
+    graph.selected.add('b');
+    view.open('t');
+    expect([shown.zoom, isSeen(place(4000, 3000))]).toEqual([0.8, true]);
+    view.fit();
     const [left = -1, top = -1] = place(100, 100);
     const [right = Infinity, bottom = Infinity] = place(4000, 3000);
     expect([left > 0, top > 0, right < 1200, bottom < 800]).toEqual([true, true, true, true]);

@@ -4,7 +4,6 @@ import { arrangeGroups } from '../../../labextension/src/model/groupLayout.js';
 import { boxOf, frameOf } from '../../../labextension/src/model/groups.js';
 import { copies } from '../../../labextension/src/model/copy.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
-import { arrange } from '../../../labextension/src/model/layout.js';
 import { categories, countOutputs, parsePalette } from '../../../labextension/src/model/palette.js';
 import { checkWire } from '../../../labextension/src/model/checkWire.js';
 import { ENTRIES, PALETTE } from '../samples.js';
@@ -165,7 +164,7 @@ describe('the automatic layout', () => {
       { id: 'in', type: 'group', g: 'out', nodes: ['b'] }
     ];
     const sizeOf = () => ({ width: 100, height: 40 });
-    const places = arrangeGroups({ nodes, groups, sizeOf, arrange });
+    const places = arrangeGroups({ nodes, groups, sizeOf });
     const at = (id: string): Entry => ({ id, type: '', ...places.get(id) });
     const inner = { ...groups[1], ...frameOf(groups[1] as Entry, [at('b')], sizeOf) } as Entry;
     const frame = frameOf(groups[0] as Entry, [at('c'), inner], sizeOf);

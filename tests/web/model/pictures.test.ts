@@ -6,7 +6,6 @@ import { arrangeGroups } from '../../../labextension/src/model/groupLayout.js';
 import { detour } from '../../../labextension/src/model/detour.js';
 import type { Entry } from '../../../labextension/src/model/entry.js';
 import { boxOf } from '../../../labextension/src/model/groups.js';
-import { arrange } from '../../../labextension/src/model/layout.js';
 import { isClear, NO_FOOTER, PREVIEW } from '../../../labextension/src/model/previewSpace.js';
 import { wrapped } from '../../../labextension/src/model/rowPlacement.js';
 
@@ -24,7 +23,7 @@ describe('pictures below nodes', () => {
     ];
     const groups: Entry[] = [{ id: 'g', type: 'group', name: 'Group', nodes: ['one'] }];
     const footerOf = ({ type }: Entry) => (type === 'plot' ? PREVIEW : NO_FOOTER);
-    const places = arrangeGroups({ nodes, groups, sizeOf, footerOf, arrange });
+    const places = arrangeGroups({ nodes, groups, sizeOf, footerOf });
     const boxes = nodes.map(entry => boxOf({ ...entry, ...places.get(entry.id) }, sizeOf));
     for (const plot of [1, 2]) {
       const { x = 0, y = 0, h = 0 } = boxes[plot] ?? {};

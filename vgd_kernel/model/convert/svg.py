@@ -8,19 +8,22 @@ from textwrap import wrap
 from typing import Any
 
 from vgd_kernel.model.catalog.labels import node_label
+from vgd_kernel.model.catalog.summaries import node_lines
+from vgd_kernel.model.document import geometry
 from vgd_kernel.model.document.layout import place
 from vgd_kernel.model.document.wiring import is_structural, wires_of
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
-
-NODE_HEIGHT = 34
-"""Height of a node with up to two ports, in pixels; Node-RED draws 30."""
+from vgd_kernel.model.security.secret_stripping import without_secrets
 
 OVERRIDES_HEADING = "Canvas changes override the code. To copy them, use print(flow.edits.code())."
 
 _MARGIN = 24
-_PORT_GAP = 14
-_CHARACTER = 7.2
+_ICON = 46
+_SUMMARY_SCALE = 11 / 13
+"""The font size of a second line, relative to that of a label."""
+
 _UNKNOWN = "#f5f5f5"
 _CHANGED = "#b45309"
 _FONT = "'Helvetica Neue', Helvetica, Arial, sans-serif"
@@ -101,9 +104,19 @@ class _Box:
     disabled: bool
     note: Note | None
     is_changed: bool = False
+    summary: str = ""
+    second_sender: str = ""
+    """The node whose wire ends at the lower of two inputs."""
+
+    def input(self, index: int) -> tuple[float, float]:
+        offset = (geometry.port_share(index, self.inputs or 1) - 0.5) * self.height
+        return self.x - self.width / 2, self.y + offset
+
+    def input_from(self, sender: str) -> tuple[float, float]:
+        return self.input(1 if sender == self.second_sender else 0)
 
     def port(self, index: int) -> tuple[float, float]:
-        offset = (index - (self.outputs - 1) / 2) * _PORT_GAP
+        offset = (geometry.port_share(index, self.outputs) - 0.5) * self.height
         return self.x + self.width / 2, self.y + offset
 
 
@@ -169,7 +182,33 @@ def _tabs(document: FlowDocument) -> list[str]:
 def _boxes(document: FlowDocument, registry: Registry, tab: str) -> list[_Box]:
     drawn = [e for e in document if str(e.get("z") or "") == tab and _is_drawn(e, registry)]
     places = place(drawn)
-    return [_box(entry, places[entry["id"]], registry) for entry in drawn]
+    boxes = []
+    for entry in drawn:
+        box = _box(entry, places[entry["id"]], registry)
+        cls = registry.get(entry["type"])
+        if cls is not None and cls.spec.has_summary:
+            label, summary = node_lines(without_secrets(entry, registry), cls, box.label)
+            box = replace(box, label=label, summary=summary)
+        if cls is not None and (second := _second_sender(entry, cls, drawn)) is not None:
+            box = replace(box, inputs=2, second_sender=second)
+        boxes.append(box)
+    return boxes
+
+
+def _second_sender(
+    entry: Mapping[str, Any], cls: type[Node], drawn: Sequence[Mapping[str, Any]]
+) -> str | None:
+    """Return the node at a join's second input, or an empty string if that input is free.
+
+    Returns None for a node with one input, such as a join that tells its tables apart by a topic.
+    """
+    for name, hint in cls.spec.form.items():
+        if hint.get("widget") != "sender":
+            continue
+        second = str(entry.get(name) or "")
+        targets = [id for other in drawn if other["id"] == second for _, id in wires_of(other)]
+        return second if not second or entry["id"] in targets else None
+    return None
 
 
 def _is_drawn(entry: Mapping[str, Any], registry: Registry) -> bool:
@@ -186,14 +225,17 @@ def _box(entry: Mapping[str, Any], centre: tuple[float, float], registry: Regist
     outputs = cls.spec.count_outputs(entry) if cls else wired
     label = node_label(entry, cls)
     small = entry["type"] == "junction"
-    height = max(NODE_HEIGHT, outputs * _PORT_GAP + 8)
+    width = geometry.node_width(label, has_summary=cls is not None and cls.spec.has_summary)
+    height = geometry.node_height(outputs)
+    if small:
+        width = height = geometry.JUNCTION_SIZE
     note = note_of(entry, label) if entry["type"] == "comment" else None
     return _Box(
         id=entry["id"],
         x=centre[0],
         y=centre[1],
-        width=note.width if note else 12.0 if small else max(110.0, 52 + len(label) * _CHARACTER),
-        height=note.height if note else 12.0 if small else float(height),
+        width=note.width if note else width,
+        height=note.height if note else height,
         outputs=outputs,
         inputs=cls.spec.inputs if cls else 1,
         label="" if small else label,
@@ -211,7 +253,7 @@ def _draw_tab(document: FlowDocument, boxes: list[_Box], title: str) -> tuple[st
     height = max(box.y + box.height / 2 for box in boxes) + _MARGIN - top
     at = {box.id: box for box in boxes}
     wires = [
-        _wire(at[source.id].port(port), target, boxes)
+        _wire(at[source.id].port(port), target.input_from(source.id), boxes)
         for source in boxes
         for port, target_id in wires_of(document.entry(source.id))
         if (target := at.get(target_id)) is not None
@@ -224,9 +266,9 @@ def _draw_tab(document: FlowDocument, boxes: list[_Box], title: str) -> tuple[st
     return (heading if title else "") + moved, width, height
 
 
-def _wire(start: tuple[float, float], target: _Box, boxes: Sequence[_Box]) -> str:
+def _wire(start: tuple[float, float], end: tuple[float, float], boxes: Sequence[_Box]) -> str:
     x1, y1 = start
-    x2, y2 = target.x - target.width / 2, target.y
+    x2, y2 = end
     reach = max(40.0, abs(x2 - x1) / 2)
     curve = (
         f"M{_number(x1)} {_number(y1)}C{_number(x1 + reach)} {_number(y1)} "
@@ -277,22 +319,36 @@ def _node(box: _Box) -> str:
     dash = "" if box.known else ' stroke-dasharray="5 4"'
     stroke = f'stroke="{_CHANGED}" stroke-width="3"' if box.is_changed else 'stroke="#8a8a8a"'
     look = f'fill="{escape(box.color)}" {stroke}{dash}'
+    # a picture has no icon, which leaves its label more room
+    label = geometry.shortened(box.label, box.width + _ICON) if box.label else ""
+    baseline = box.y - 3 if box.summary else box.y + 4.5
     parts = [
         f'<rect x="{_number(left)}" y="{_number(top)}" width="{_number(box.width)}" '
         f'height="{_number(box.height)}" rx="6" {look}/>',
-        f'<text x="{_number(box.x)}" y="{_number(box.y + 4.5)}" font-size="13" fill="#222" '
-        f'text-anchor="middle">{_text(box.label)}</text>',
+        f'<text x="{_number(box.x)}" y="{_number(baseline)}" font-size="13" fill="#222" '
+        f'text-anchor="middle">{_text(label)}</text>',
     ]
+    if box.summary:
+        summary = geometry.shortened(box.summary, (box.width + _ICON) / _SUMMARY_SCALE)
+        parts.append(
+            f'<text x="{_number(box.x)}" y="{_number(box.y + 12)}" font-size="11" fill="#222" '
+            f'text-anchor="middle">{_text(summary)}</text>'
+        )
+    if box.inputs == 2:
+        parts += [
+            f'<text x="{_number(left - 7)}" y="{_number(y)}" font-size="11" fill="#444" '
+            f'text-anchor="end">{text}</text>'
+            for text, y in (("1st", box.input(0)[1] - 5), ("2nd", box.input(1)[1] + 13))
+        ]
     ports = [box.port(index) for index in range(box.outputs)]
-    if box.inputs:
-        ports.append((left, box.y))
+    ports += [box.input(index) for index in range(box.inputs)]
     parts += [
         f'<rect x="{_number(x - 4)}" y="{_number(y - 4)}" width="8" height="8" rx="2.5" '
         'fill="#e8e8e8" stroke="#8a8a8a"/>'
         for x, y in ports
     ]
     opacity = ' opacity="0.45"' if box.disabled else ""
-    name = _text(f"{box.label} ({box.id})")
+    name = _text(f"{box.label} ({box.id})\n{box.summary}".rstrip())
     return f"<g{opacity}><title>{name}</title>{''.join(parts)}</g>"
 
 

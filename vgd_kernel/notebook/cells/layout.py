@@ -3,6 +3,9 @@
 The records are under ``vgd.layouts``. Each lists the fingerprints of the flow's nodes, so that a
 node keeps its appearance when a code change gives it another ID; see `identity.follow`. The page
 adds the viewport of each tab as ``views``.
+
+Until the user moves a node, no positions are stored. The flow then has those that its code gives
+it, and each canvas lays it out for its own width (``labextension/src/model/tidyStore.ts``).
 """
 
 from __future__ import annotations
@@ -12,19 +15,23 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.builder.defaults import free_position
+from vgd_kernel.model.builder.defaults import free_position, start_behind
 from vgd_kernel.model.document.layout import STEP_X, STEP_Y
 from vgd_kernel.model.document.pins import pins_of, without_pin
-from vgd_kernel.model.document.wiring import in_input_order
+from vgd_kernel.model.document.wiring import in_input_order, reachable
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.security.secret_stripping import without_secrets
-from vgd_kernel.notebook.cells.comparison import PLACES, wires_in
+from vgd_kernel.notebook.cells.comparison import PLACES, Wire, wires_in
+from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
 
 FORMAT = 1
+
+_PLACED_TYPES = frozenset({"group", "comment", "subflow"})
+"""The user places these among the nodes, so a flow that has one is not laid out automatically."""
 
 
 Appearance = dict[str, Any]
@@ -43,6 +50,21 @@ def _with_appearance(entry: Mapping[str, Any], appearance: Appearance) -> Entry:
     if "pin" in appearance:
         result["vgd"] = {**(result.get("vgd") or {}), "pin": appearance["pin"]}
     return result
+
+
+def _sets_position(call: Call) -> bool:
+    """Return whether a building call gives a position of its own, or loads positions."""
+    if call.type:
+        return "at" in call.kwargs
+    if call.method == "add":
+        return any(call.kwargs.get(axis) is not None for axis in "xy")
+    if call.method in (">>", "connect"):  # they move a node that has no position of its own
+        return False
+    return any(
+        axis in change.after and change.after[axis] != change.before.get(axis)
+        for change in call.changes
+        for axis in "xy"
+    )
 
 
 def layout_record(name: str, cell_id: str, entries: Iterable[Mapping[str, Any]]) -> dict[str, Any]:
@@ -109,6 +131,13 @@ class Layout:
                 map(_read_row, filter(_is_row, rows if type(rows) is list else ()))
             )
         self._is_stored = bool(self._waiting)
+        self._has_positions = any("x" in each for each in self._waiting.values())
+
+    def is_automatic(self, calls: Iterable[Call]) -> bool:
+        """Return whether neither the user, nor the calls that built the flow, placed a node."""
+        if self._has_positions or any(entry["type"] in _PLACED_TYPES for entry in self._flow):
+            return False
+        return not any(map(_sets_position, calls))
 
     def changed(self, change: Change) -> None:
         """Keep the appearance of a node that the code removes, since a rerun adds it again."""
@@ -155,23 +184,31 @@ class Layout:
         stored = {id: self._waiting.pop(marks[old]) for old, id in ids.items()}
         self.pinned.update(id for id, appearance in stored.items() if "pin" in appearance)
         result = {id: appearance_of(self._flow.entry(id)) | own for id, own in stored.items()}
+        if not self._has_positions:
+            return result
         others = [entry for entry in new if entry["id"] not in stored and "wires" in entry]
         return result | self._place(others, result) if stored else {}
 
     def _place(
         self, entries: Sequence[Mapping[str, Any]], moved: Mapping[str, Appearance]
     ) -> dict[str, Appearance]:
-        """Position nodes that have no stored appearance beside their inputs, on free spots."""
+        """Position nodes that have no stored appearance between their neighbors, on free spots."""
         flow, result = self._flow, {}
+        wires = wires_in(flow.by_id())
         placed = {id: entry | moved.get(id, {}) for id, entry in flow.by_id().items()}
         for entry in entries:
             del placed[entry["id"]]
         for entry in entries:
+            senders = [placed[a] for a, _, b in wires if b == entry["id"] and a in placed]
+            receivers = [placed[b] for a, _, b in wires if a == entry["id"] and b in placed]
             start = entry["x"], entry["y"]
-            for source in placed.values():
-                is_input = any(entry["id"] in port for port in source.get("wires") or ())
-                if is_input and flow.entry(source["id"]).get("x") == entry["x"] - STEP_X:
-                    start = source["x"] + STEP_X, source["y"]
+            if senders:
+                start = start_behind(senders)
+                for id, x in _making_room(start, receivers, placed, wires).items():
+                    placed[id] |= {"x": x}
+                    result[id] = appearance_of(placed[id]) | moved.get(id, {}) | {"x": x}
+            elif receivers:
+                start = receivers[0]["x"] - STEP_X, receivers[0]["y"]
             x, y = free_position(start, entry["type"], placed.values(), flow.registry)
             result[entry["id"]] = appearance_of(entry) | {"x": x, "y": y}
             placed[entry["id"]] = {**entry, "x": x, "y": y}
@@ -182,15 +219,26 @@ class Layout:
         known = self._last | {id: appearance_of(entry) for id, entry in shown.items()}
         return _dressed(entries, known)
 
-    def edited(self, before: Mapping[str, Entry]) -> bool:
-        """Note a canvas edit, and return whether it changed the record beyond its fingerprints."""
+    def edited(self, before: Mapping[str, Entry], *, is_automatic: bool) -> bool:
+        """Note a canvas edit, and return whether it changed the record beyond its fingerprints.
+
+        Args:
+            is_automatic: Whether the layout is automatic after the edit.
+        """
         old = {id: appearance_of(entry) for id, entry in before.items() if "x" in entry}
         new = {entry["id"]: appearance_of(entry) for entry in self._flow if "x" in entry}
         self._seen = set(new)
         self._last |= old
         self.pinned.update(id for id in new if new[id].get("pin") != old.get(id, {}).get("pin"))
-        self._is_stored |= old != new
-        return old != new
+        if is_automatic:
+            has_changed = self._has_positions or _pins(old) != _pins(new)
+            self._has_positions = False
+            self._waiting = {mark: _without_places(each) for mark, each in self._waiting.items()}
+        else:
+            has_changed = old != new
+            self._has_positions |= has_changed
+        self._is_stored |= has_changed
+        return has_changed
 
     def record(self, cell_id: str, fresh_ids: Mapping[str, str]) -> dict[str, Any]:
         """Return the record to store, with the IDs that a fresh execution gives."""
@@ -203,10 +251,43 @@ class Layout:
         return _record(self._flow.name, cell_id, nodes)
 
     def _appearance(self, entry: Mapping[str, Any]) -> Appearance:
-        return appearance_of(entry, with_pin=entry["id"] in self.pinned)
+        appearance = appearance_of(entry, with_pin=entry["id"] in self.pinned)
+        return appearance if self._has_positions else _without_places(appearance)
 
     def _mark(self, entry: Mapping[str, Any]) -> Fingerprint:
         return fingerprint(without_secrets(without_pin(entry), self._flow.registry))
+
+
+def _without_places(appearance: Appearance) -> Appearance:
+    return {key: value for key, value in appearance.items() if key not in PLACES}
+
+
+def _pins(appearances: Mapping[str, Appearance]) -> dict[str, Any]:
+    return {id: each["pin"] for id, each in appearances.items() if "pin" in each}
+
+
+def _making_room(
+    start: tuple[float, float],
+    receivers: Sequence[Entry],
+    placed: Mapping[str, Entry],
+    wires: Sequence[Wire],
+) -> dict[str, float]:
+    """Return the new ``x`` of the nodes that must move right, for a step inserted at a point.
+
+    A receiver in another row stays, and so does all that follows it.
+    """
+    x, y = start
+    in_row = (each for each in receivers if abs(each["y"] - y) < STEP_Y)
+    near = [each["id"] for each in in_row if abs(each["x"] - x) < STEP_X]
+    if not near:
+        return {}
+
+    def following(id: str) -> list[str]:
+        targets = (b for a, _, b in wires if a == id and b in placed)
+        return [each for each in targets if placed[each]["x"] >= placed[id]["x"]]
+
+    shift = x + STEP_X - min(placed[id]["x"] for id in near)
+    return {id: placed[id]["x"] + shift for id in reachable(near, following)}
 
 
 def _dressed(entries: Iterable[Entry], appearances: Mapping[str, Appearance]) -> list[Entry]:

@@ -144,6 +144,7 @@ class Program(Recorder):
         choices: Mapping[str, str] | None = None,
         may_write_files: bool = True,
         reverts: tuple[Draft, Draft] | None = None,
+        positions: writer.Positions = "python",
     ) -> Plan:
         """Return the change of the code after which it builds some entries. Changes nothing.
 
@@ -153,6 +154,7 @@ class Program(Recorder):
             choices: The answers to earlier `ChoiceNeeded` errors, by their keys.
             may_write_files: If False, all changes go into cells, also those of a loaded file.
             reverts: For an undo or redo, the code before and after the edit that it takes back.
+            positions: Where the positions of the target come from.
 
         Raises:
             EditRefused: A cell was deleted or has changed since it ran, or the edit has no code.
@@ -170,8 +172,10 @@ class Program(Recorder):
             stable_ids=self._stable_ids(replay), generated=self._generated,
         )  # fmt: skip
         previous = {each["id"]: each for each in self._previous} or replay.entries
+        if positions != "python":  # a canvas removes the order that a move overrides by itself
+            previous = entries
         if not editor.todo:
-            writer.order_inputs(editor, previous)
+            writer.order_inputs(editor, previous, positions)
         if not editor.todo:
             return Plan({}, list(editor.target.values()))
         if refusal := self._outdated(before, refusal):
@@ -180,7 +184,7 @@ class Program(Recorder):
             revert_text(editor, *reverts)
         changed = {each.id for each in editor.pending("field")}
         try:
-            self._write(editor, previous, may_write_files=may_write_files)
+            self._write(editor, previous, positions, may_write_files=may_write_files)
             versions = [(each.draft, each.entries) for each in self._versions[::-1]]
             versions.insert(0, (before, list(replay.entries.values())))
             notice = "" if reverts else keep_variables(editor, versions)
@@ -204,7 +208,12 @@ class Program(Recorder):
         return Plan(cells, result, files, (before, after), generated, secrets, notice)
 
     def _write(
-        self, editor: Editor, previous: Mapping[str, Entry], *, may_write_files: bool
+        self,
+        editor: Editor,
+        previous: Mapping[str, Entry],
+        positions: writer.Positions,
+        *,
+        may_write_files: bool,
     ) -> None:
         is_reread = self.has_copies or any(
             ".schedule(" in text.source for text in editor.draft.texts.values()
@@ -221,7 +230,7 @@ class Program(Recorder):
         if may_write_files:
             other_sources.paste_into_file(editor, self._folder())
         writer.write_graph(editor)
-        writer.order_inputs(editor, previous)
+        writer.order_inputs(editor, previous, positions)
         if may_write_files:
             other_sources.edit_file(editor, is_reread=is_reread)
 
@@ -520,6 +529,16 @@ class Program(Recorder):
             for id, fields in bound_fields(replay).items()
             if fields and id in self.flow
         }
+
+    def as_placed(self, entries: Sequence[Entry]) -> list[Entry]:
+        """Return entries at the positions that a new execution of the code gives them."""
+        replay = self._replayed()
+        placed = replay.placed if replay else {}
+        result = []
+        for entry in entries:
+            built = placed.get(entry["id"], {})
+            result.append(entry | {axis: built[axis] for axis in "xy" if axis in built})
+        return result
 
     def input_orders(self) -> list[list[str]]:
         """Return the senders of each node that orders them by position, in the code's order."""

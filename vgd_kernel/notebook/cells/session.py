@@ -14,7 +14,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial, wraps
@@ -28,6 +28,7 @@ from vgd_kernel.notebook.cells.layout import Layout, layout_key
 from vgd_kernel.notebook.cells.page import Cells, Page, cell_changes, span_json
 from vgd_kernel.notebook.cells.program import ChoiceNeeded, EditRefused, Plan, Program
 from vgd_kernel.notebook.cells.replay import Draft
+from vgd_kernel.notebook.cells.writer import Positions
 from vgd_kernel.notebook.drawn.notebook import Cell, running_cell
 from vgd_kernel.notebook.drawn.store import Debouncer
 from vgd_kernel.notebook.output import saved_output
@@ -75,6 +76,7 @@ class _Transaction:
         cells: The text change.
         plan: None for an undo or redo that returns to an earlier text.
         choices: The user's answers.
+        is_automatic: Whether the flow gets the positions that its code gives it.
     """
 
     token: str
@@ -87,6 +89,7 @@ class _Transaction:
     plan: Plan | None
     choices: Mapping[str, str]
     began_s: float
+    is_automatic: bool
     is_committed: bool = False
 
 
@@ -137,6 +140,12 @@ class CellSession:
     def sources(self) -> Mapping[str, str]:
         """The text of the code cells by ID, as of the last execution or canvas edit."""
         return self._sources
+
+    @property
+    def _is_automatic(self) -> bool:
+        """Whether a canvas lays out the flow by itself, because nobody has placed a node."""
+        calls = (call for each in self._program.executions for call in each.calls)
+        return self.is_active and self._layout.is_automatic(calls)
 
     # Changes from the code
 
@@ -190,11 +199,13 @@ class CellSession:
             except BaseException:
                 flow.replace(before.values())
                 raise
+            # an edit that moves and adds nothing, such as a changed field, leaves the layout alone
+            is_automatic = self._is_automatic and _places(plan.entries) == _places(before.values())
             program.commit(plan)
             flow.replace(plan.entries)
             if plan.cells:
                 self._page.write(plan.cells, on_refusal=partial(self.restore, [*sources.items()]))
-            self._committed(before, plan.cells)
+            self._committed(before, plan.cells, is_automatic=is_automatic)
 
     def _plan_from_python(self, sources: Mapping[str, str]) -> Plan:
         try:
@@ -223,6 +234,7 @@ class CellSession:
         *,
         step: str = "",
         replay: bool = False,
+        is_automatic: bool = False,
         choices: Mapping[str, str] | None = None,
     ) -> dict[str, Any]:
         """Plan the text change for an action. One that needs none is committed at once.
@@ -232,6 +244,7 @@ class CellSession:
             sources: The cells as the page has them.
             step: Its name for the action.
             replay: Whether this is the undo or redo of that action.
+            is_automatic: Whether the page still lays out the flow. Its positions are then ignored.
             choices: The user's answers to earlier replies with the state ``choice``.
 
         Returns:
@@ -250,7 +263,9 @@ class CellSession:
         )
         try:
             if not cells:
-                plan = self._plan(target, texts, choices, done.drafts)
+                plan = self._plan(
+                    target, texts, choices, done.drafts, "code" if is_automatic else "canvas"
+                )
                 cells = plan.cells
         except EditRefused as refusal:
             return _refused(refusal)
@@ -261,8 +276,9 @@ class CellSession:
         self._sources, self._page = texts, Page(page, self._page.session)
         token, base = uuid4().hex, self._flow.by_id()
         self._last = _Transaction(
-            token, page, step, data, base, target, cells, plan, choices, time.monotonic()
-        )
+            token, page, step, data, base, target, cells, plan, choices, time.monotonic(),
+            is_automatic,
+        )  # fmt: skip
         if not cells:
             self.commit(token)
             return {"state": "done"}
@@ -281,6 +297,7 @@ class CellSession:
         sources: Mapping[str, str],
         choices: Mapping[str, str],
         reverts: tuple[Draft, Draft] | None = None,
+        positions: Positions = "python",
     ) -> Plan:
         if self._is_replaced:
             raise EditRefused(
@@ -296,7 +313,9 @@ class CellSession:
                     "their changes, cancel and run their cells first."
                 )
                 raise ChoiceNeeded("waiting", question, {"discard": "Move only the other changes"})
-        return self._program.plan(target, sources, choices=choices, reverts=reverts)
+        return self._program.plan(
+            target, sources, choices=choices, reverts=reverts, positions=positions
+        )
 
     @document_lock
     def commit(self, token: str) -> bool:
@@ -325,9 +344,11 @@ class CellSession:
         if tracker is not None:
             tracker.adopt()
             tracker.close()
+        if last.is_automatic:
+            entries = self._program.as_placed(entries)
         with self._program.unrecorded():
             self._sync.overrule(last.update, entries)
-        self._committed(before, last.cells)
+        self._committed(before, last.cells, is_automatic=last.is_automatic)
         if last.plan is not None and last.plan.notice:
             self._post({"kind": "notice", "level": "warn", "message": last.plan.notice})
         if tracker is not None:
@@ -342,9 +363,9 @@ class CellSession:
         shown = {entry["id"]: entry for entry in transaction.target}
         return None if entries is None else self._layout.apply_to(entries, shown)
 
-    def _committed(self, before: Mapping[str, Entry], cells: Cells) -> None:
+    def _committed(self, before: Mapping[str, Entry], cells: Cells, *, is_automatic: bool) -> None:
         self._sources = self._sources | _texts_after(cells)
-        if self._layout.edited(before):
+        if self._layout.edited(before, is_automatic=is_automatic):
             record = self._layout.record(self._cell.id, self._program.fresh_ids())
             self._page.store_layout(self._key, record)
         self._post_code()
@@ -365,9 +386,10 @@ class CellSession:
         before = self._flow.by_id()
         if (entries := self._program.restore(texts)) is not None:
             self._sources = texts
+            entries, is_automatic = self._layout.apply_to(entries, before), self._is_automatic
             with self._program.unrecorded():
-                self._flow.replace(self._layout.apply_to(entries, before))
-            self._committed(before, {})
+                self._flow.replace(self._program.as_placed(entries) if is_automatic else entries)
+            self._committed(before, {}, is_automatic=is_automatic)
 
     @document_lock
     def check(self, sources: Sources, page: str, *, has_typed: bool = False) -> dict[str, Any]:
@@ -421,6 +443,7 @@ class CellSession:
             "session": self._page.session,
             "widget": self._flow.canvas.widget.own_id,
             "isActive": self.is_active,
+            "isAutomatic": self._is_automatic,
             "key": self._key,
             "owner": {"flow": self._flow.name, "cell": self._cell.id},
             "cells": [(id, cells[id]) for id in self._sources if id in cells],
@@ -453,6 +476,10 @@ def _inverse(done: Cells, sources: Mapping[str, str]) -> Cells:
     """Return the inverse of a text change, or an empty one if its cells have changed since."""
     undone = {id: (after, before) for id, (before, after) in done.items()}
     return undone if all(sources.get(id) == now for id, (now, _) in undone.items()) else {}
+
+
+def _places(entries: Iterable[Entry]) -> dict[str, tuple[Any, Any]]:
+    return {entry["id"]: (entry.get("x"), entry.get("y")) for entry in entries}
 
 
 def _texts_after(cells: Cells) -> dict[str, str]:

@@ -15,7 +15,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import first_tab, new_tab
@@ -47,6 +47,9 @@ _LONG_LINE = 120
 
 _PASSES = 3
 """An edit can leave work for an earlier phase, as when a config node goes with its last user."""
+
+Positions = Literal["python", "canvas", "code"]
+"""Who positions the nodes of an edit. With ``code``, they get the places of a new execution."""
 
 _LATER = ("order", "g", "nodes")
 """Fields that depend on the finished graph."""
@@ -107,11 +110,14 @@ def orders_inputs(registry: Registry, entry: Mapping[str, Any]) -> bool:
     return cls is not None and ignored_fields.orders_inputs(cls)
 
 
-def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> None:
+def order_inputs(
+    editor: Editor, previous: Mapping[str, Mapping[str, Any]], positions: Positions = "python"
+) -> None:
     """Give the target an ``order`` wherever the code alone would order a node's inputs otherwise.
 
     Args:
         previous: The entries with their positions before it. A move overrides a written order.
+        positions: Where the positions of the target come from.
     """
     replay, target, changed = editor.replay, editor.target, dict[str, Entry]()
     for id, entry in target.items():
@@ -126,14 +132,15 @@ def order_inputs(editor: Editor, previous: Mapping[str, Mapping[str, Any]]) -> N
         written = replay.to_live(replay.entries[id]).get("order")
         plain = {key: value for key, value in entry.items() if key != "order"}
         is_stale = written is not None and sorted(written) != sorted(senders)
-        is_on_canvas = target_order == in_input_order(senders, target, written)
+        final = placed if positions == "code" else target
+        is_on_canvas = target_order == in_input_order(senders, final, written)
         if (
             target_order == in_input_order(senders, placed, written)
             and is_on_canvas
             and not is_stale
         ):
             new = plain if written is None else plain | {"order": written}
-        elif target_order == in_input_order(senders, placed) == in_input_order(senders, target):
+        elif target_order == in_input_order(senders, placed) == in_input_order(senders, final):
             new = plain
         else:
             new = plain | {"order": target_order}

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from vgd_kernel.model.document.geometry import MIN_HEIGHT, node_width
 from vgd_kernel.model.document.layout import STEP_X, STEP_Y, is_placed
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.wires import wires_in
-
-_HEIGHT = 40
-"""The height of an ordinary node on the canvas."""
 
 
 class Spacing:
@@ -56,7 +54,9 @@ class Spacing:
     def _push(self, source: Entry, target: Entry, path: set[str]) -> None:
         """Move the rest of a chain right if it starts too close to its source, or left of it."""
         gap = _clearance(source, target)
-        is_too_close = target["x"] - source["x"] < gap and abs(target["y"] - source["y"]) < _HEIGHT
+        is_too_close = (
+            target["x"] - source["x"] < gap and abs(target["y"] - source["y"]) < MIN_HEIGHT
+        )
         if is_too_close and target["id"] not in path and self._are_mixed(source, target):
             target["x"] = source["x"] + max(STEP_X, gap)
             self._moved.add(target["id"])
@@ -84,11 +84,11 @@ def _reading_order(node: Entry) -> tuple[float, float, str]:
 def _clearance(one: Entry, other: Entry) -> int:
     """Return the distance between two centers at which the nodes do not touch."""
     labels = (str(node.get("name") or node["type"]) for node in (one, other))
-    return sum(min(240, max(100, 60 + 7 * len(label))) for label in labels) // 2
+    return sum(map(node_width, labels)) // 2
 
 
 def _overlap(one: Entry, other: Entry) -> bool:
-    is_in_row = abs(one["y"] - other["y"]) < _HEIGHT
+    is_in_row = abs(one["y"] - other["y"]) < MIN_HEIGHT
     return bool(is_in_row and abs(one["x"] - other["x"]) < _clearance(one, other))
 
 
@@ -97,4 +97,4 @@ def _passes(start: Entry, end: Entry, node: Entry) -> bool:
     if not start["x"] < node["x"] < end["x"]:
         return False
     share = (node["x"] - start["x"]) / (end["x"] - start["x"])
-    return bool(abs(start["y"] + share * (end["y"] - start["y"]) - node["y"]) < _HEIGHT / 2)
+    return bool(abs(start["y"] + share * (end["y"] - start["y"]) - node["y"]) < MIN_HEIGHT / 2)

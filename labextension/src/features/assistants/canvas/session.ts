@@ -101,7 +101,7 @@ export class Session {
     });
     live.say('info', 'The changes were applied. Use Undo to revert them.');
     requestAnimationFrame(() => {
-      actions.view.fit();
+      actions.view.begin();
     });
   }
 
