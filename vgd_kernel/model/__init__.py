@@ -14,6 +14,7 @@ from vgd_kernel._lazy_names import export_lazily
 if TYPE_CHECKING:
     from vgd_kernel.model.catalog.labels import Label
     from vgd_kernel.model.catalog.port_types import ByField
+    from vgd_kernel.model.catalog.summaries import Phrase, Rows
     from vgd_kernel.model.context import Context, ContextStore, Emitted, Scope, Send, Timer
     from vgd_kernel.model.flow import Change, Entry, FlowDocument
     from vgd_kernel.model.function_node import function_node
@@ -39,6 +40,7 @@ export_lazily(
     {
         "catalog.labels": "Label",
         "catalog.port_types": "ByField",
+        "catalog.summaries": "Phrase Rows",
         "context": "Context ContextStore Emitted Scope Send Timer",
         "flow": "Change Entry FlowDocument",
         "function_node": "function_node",
@@ -63,8 +65,10 @@ __all__ = (
     "Node",
     "NodeSpec",
     "OutputsFrom",
+    "Phrase",
     "Receive",
     "Registry",
+    "Rows",
     "RunIn",
     "Scope",
     "Send",

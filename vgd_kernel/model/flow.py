@@ -278,12 +278,21 @@ class FlowDocument:
 
     def _labeled(self, label: str) -> list[Entry]:
         """Return the nodes that the canvas shows with this label."""
-        from vgd_kernel.model.catalog.labels import labels_of
+        from vgd_kernel.model.catalog.labels import labels_of, node_label
+        from vgd_kernel.model.catalog.summaries import node_lines
         from vgd_kernel.model.registry import installed
 
         types = getattr(self, "registry", None) or self._label_types or installed()
-        nodes = (entry for entry in self._entries.values() if "wires" in entry)
-        return [entry for entry in nodes if label in labels_of(entry, types.get(entry["type"]))]
+        entries = self._entries.values()
+        nodes = [(entry, types.get(entry["type"])) for entry in entries if "wires" in entry]
+        if labeled := [entry for entry, cls in nodes if label in labels_of(entry, cls)]:
+            return labeled
+        # above a summary, the canvas may show the type's name instead of the label
+        return [
+            entry
+            for entry, cls in nodes
+            if label == node_lines(entry, cls, node_label(entry, cls))[0]
+        ]
 
     def _some_ids(self) -> str:
         ids = [f'"{id}"' for id in self._entries]

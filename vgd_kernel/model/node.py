@@ -35,6 +35,7 @@ from pydantic.config import JsonDict
 
 from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.catalog.port_types import Shape
+from vgd_kernel.model.catalog.summaries import Phrase
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import (
     ExpressionError,
@@ -220,6 +221,9 @@ class NodeSpec:
         browse: The fields that hold paths, and the dropped files that the type opens.
         needs: The fields that define its work, such as ``rules.column`` for one in a list of rows.
             If all are empty or a row omits one, an unknown or inactive field stops the node.
+        summary: Templates for a second line, which says what the node does; see `summaries`.
+        summary_replaces_label: The summary says all that `labels` say, so an unnamed node shows the
+            name of its type above it. Its label still names it in errors and in code.
     """
 
     type: str
@@ -260,7 +264,8 @@ class NodeSpec:
     positional: tuple[str, ...] = ()
     browse: Mapping[str, Browse] = field(default_factory=dict)
     needs: tuple[str, ...] = ()
-    summary: tuple[Label, ...] = ()
+    summary: tuple[Phrase, ...] = ()
+    summary_replaces_label: bool = False
 
     @property
     def has_summary(self) -> bool:

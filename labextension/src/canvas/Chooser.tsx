@@ -71,8 +71,8 @@ export function Chooser({ choosing }: { choosing: Choosing }): JSX.Element {
     }
     if (choosing.kind === 'wire') {
       if (!item.ends) return;
-      if ('wire' in choosing.from) actions.rewire(choosing.from.wire, item.ends);
-      else actions.wire(item.ends);
+      if ('wire' in choosing.from) actions.rewire(choosing.from.wire, item.ends, item.input);
+      else actions.wire(item.ends, item.input);
       return;
     }
     if (choosing.kind === 'tab') {

@@ -2,8 +2,9 @@
 
 import { useConnection, useReactFlow, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';
-import { checkWire } from '../model/checkWire.js';
+import { checkWireTo } from '../model/joinInputs.js';
 import { useEditor } from './context.js';
+import { inputOfHandle } from './elements.js';
 import { portOf } from './graph.js';
 import { nodeAt } from './stage/useWireHandlers.js';
 
@@ -16,12 +17,13 @@ export function ConnectionHint(): JSX.Element | null {
   const onto = toNode?.id ?? nodeAt(flow.flowToScreenPosition(connection.to));
   if (onto === null || (onto === fromNode.id && !toNode)) return null;
   const forward = fromHandle.type === 'source';
-  const check = checkWire(
+  const check = checkWireTo(
     {
       source: forward ? fromNode.id : onto,
       port: portOf(forward ? fromHandle.id : toHandle?.id),
       target: forward ? onto : fromNode.id
     },
+    inputOfHandle(forward ? toHandle?.id : fromHandle.id),
     store.getSnapshot().byId,
     palette
   );

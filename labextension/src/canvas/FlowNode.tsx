@@ -8,9 +8,11 @@ import { useCode } from './code/link.js';
 import { useServices } from './context.js';
 import type { CanvasNode, NodeData } from './elements.js';
 import { Icon, iconPicture } from './icons.js';
+import { JoinPorts } from './JoinPorts.js';
 import { iconOf } from './nodeIcon.js';
 import { NodeButton, RunButton } from './NodeButton.js';
 import { NodeFooter } from './NodeFooter.js';
+import { NodeText } from './NodeText.js';
 import { MissingInput } from './overlay/MissingInput.js';
 import { NodeMarks } from './overlay/NodeMarks.js';
 import { NodeBadges } from './overlay/NodeBadges.js';
@@ -55,13 +57,12 @@ export const FlowNode = memo(function FlowNode({
       }}
     >
       {type?.button ? <NodeButton entry={entry} type={type} label={label} /> : null}
-      {inputs > 0 ? <Handle type="target" id="in" position={Position.Left} title="input" /> : null}
+      {inputs === 1 ? (
+        <Handle type="target" id="in" position={Position.Left} title="input" />
+      ) : null}
+      {inputs === 2 ? <JoinPorts id={id} /> : null}
       <NodeIcon name={iconOf(entry, waiting ? 'none' : type?.icon)} unknown={unknown} />
-      {entry['l'] === false ? null : (
-        <span className="vgd-node-label" title={label}>
-          {label}
-        </span>
-      )}
+      {entry['l'] === false ? null : <NodeLabel data={data} label={label} />}
       <EnterButton entry={entry} />
       <RunButton id={id} label={label} />
       <Outputs data={data} />
@@ -73,6 +74,15 @@ export const FlowNode = memo(function FlowNode({
     </div>
   );
 });
+
+function NodeLabel({ data, label }: { data: NodeData; label: string }): JSX.Element {
+  if (data.type?.hasSummary) return <NodeText entry={data.entry} type={data.type} />;
+  return (
+    <span className="vgd-node-label" title={label}>
+      {label}
+    </span>
+  );
+}
 
 /** Uses a background image, because an SVG element per node makes a large tab slow to pan. */
 function NodeIcon({ name, unknown }: { name: string; unknown: boolean }): JSX.Element {

@@ -6,7 +6,8 @@ import { nodeLabel } from '../model/labels.js';
 import { ranked } from '../model/ranking.js';
 import { isSubflow } from '../model/subflows.js';
 import { suggested, type Slot } from '../model/suggestions.js';
-import { checkWire, fitsAfter } from '../model/checkWire.js';
+import { fitsAfter } from '../model/checkWire.js';
+import { checkWireTo, JOIN_INPUTS, type JoinInput } from '../model/joinInputs.js';
 import { isEnabled, keyText, labelOf as commandLabel, type Scope } from './commands/command.js';
 import { COMMANDS } from './commands/index.js';
 import { useEditor, useSnapshot } from './context.js';
@@ -24,6 +25,8 @@ export interface ChooserItem {
   readonly icon: string;
   /** The wire that is chosen. */
   readonly ends?: WireEnds;
+  /** The input at which it ends, if that is one of the two of a join. */
+  readonly input?: JoinInput;
 }
 
 /** The items that match the search text. */
@@ -134,6 +137,16 @@ function wireItems(scope: Scope, from: Wiring, words: readonly string[]): Choose
     color: node.data.type?.color ?? '#999999',
     icon: node.data.type?.icon ?? 'none'
   });
+  /** One item for each input of the node that the wire would end at. */
+  const targets = (node: CanvasNode, target: ChooserItem): ChooserItem[] => {
+    if (node.data.inputs < 2) return [target];
+    return JOIN_INPUTS.map(input => ({
+      ...target,
+      key: `${target.key}/${input}`,
+      detail: [target.detail, `${input} table`].filter(Boolean).join(', '),
+      input
+    }));
+  };
   const portsOf = (id: string): number[] => {
     const outputs = graph.nodes.find(node => node.id === id)?.data.outputs ?? 0;
     return Array.from({ length: outputs }, (_, port) => port);
@@ -143,13 +156,14 @@ function wireItems(scope: Scope, from: Wiring, words: readonly string[]): Choose
   const candidates =
     'node' in from
       ? portsOf(from.node).flatMap(port =>
-          named.map(({ node, label }) =>
-            item(node, label, { source: from.node, port, target: node.id }, number(from.node, port))
-          )
+          named.flatMap(({ node, label }) => {
+            const ends = { source: from.node, port, target: node.id };
+            return targets(node, item(node, label, ends, number(from.node, port)));
+          })
         )
       : [
-          ...named.map(({ node, label }) =>
-            item(node, label, { ...from.wire, target: node.id }, 'as target')
+          ...named.flatMap(({ node, label }) =>
+            targets(node, item(node, label, { ...from.wire, target: node.id }, 'as target'))
           ),
           ...named.flatMap(({ node, label }) =>
             portsOf(node.id).map(port =>
@@ -162,5 +176,7 @@ function wireItems(scope: Scope, from: Wiring, words: readonly string[]): Choose
             )
           )
         ];
-  return candidates.filter(({ ends }) => ends && checkWire(ends, snapshot.byId, palette).allowed);
+  return candidates.filter(
+    ({ ends, input }) => ends && checkWireTo(ends, input, snapshot.byId, palette).allowed
+  );
 }

@@ -14,7 +14,15 @@ import { definitionOf } from '../model/subflows.js';
 import { wireId } from '../model/wires.js';
 import { nodeLines } from '../model/summaries.js';
 import { noteSize } from './note/note.js';
-import { handleOfInput, JUNCTION, JUNCTION_PORTS, nodeHeight, nodeWidth, PORT, portsOf } from './size.js';
+import {
+  handleOfInput,
+  JUNCTION,
+  JUNCTION_PORTS,
+  nodeHeight,
+  nodeWidth,
+  PORT,
+  portsOf
+} from './size.js';
 
 export interface NodeData extends Record<string, unknown> {
   readonly entry: Entry;
@@ -28,6 +36,12 @@ export type CanvasNode = Node<NodeData, 'flow' | 'frame' | 'junction' | 'note' |
 export type Wire = Edge<{ ends: WireEnds }, 'wire'>;
 
 export { wireId };
+
+export function inputOfHandle(handle: string | null | undefined): JoinInput | undefined {
+  return JOIN_INPUTS.find(input => handleOfInput(input) === handle);
+}
+
+type Lookup = (id: string) => Entry | undefined;
 
 type Kind = CanvasNode['type'];
 

@@ -8,6 +8,7 @@
 import type { Completions } from '../model/completion.js';
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
+import type { JoinTarget } from '../model/joinInputs.js';
 import type { LiveStore } from '../model/live.js';
 import type { Palette } from '../model/palette.js';
 import type { Browse } from '../model/schema.js';
@@ -18,7 +19,12 @@ export interface Extras {
   /** Fills an element with the files of the kernel, to choose one. */
   fileList(parent: HTMLElement, options: FileListOptions): void;
   /** Adds the nodes that open files from the desktop, or paths of JupyterLab's file browser. */
-  addFiles(scope: () => DropScope, files: readonly (File | string)[], at: Point): Promise<void>;
+  addFiles(
+    scope: () => DropScope,
+    files: readonly (File | string)[],
+    at: Point,
+    target?: JoinTarget
+  ): Promise<void>;
 }
 
 export interface FileListOptions {

@@ -10,6 +10,7 @@ import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import type { Point } from '../model/geometry.js';
 import { sameJson, type Entry, type WireEnds } from '../model/entry.js';
 import type { FlowSnapshot, FlowStore } from '../model/flow.js';
+import { hasTwoInputs } from '../model/joinInputs.js';
 import { place } from '../model/move.js';
 import type { Palette } from '../model/palette.js';
 import { isPort } from '../model/ports.js';
@@ -160,8 +161,10 @@ function reconcile(
   let same = inPlace;
   const nodes = entries.map((entry, index) => {
     const was = known ? known.get(entry.id) : old[index];
-    if (was && was.data.type === palette.get(entry.type) && isSame(was.data.entry, entry)) {
-      return was;
+    const type = palette.get(entry.type);
+    if (was && was.data.type === type && isSame(was.data.entry, entry)) {
+      // the inputs of a join also depend on the wires of its senders
+      if (hasTwoInputs(entry, type, id => byId.get(id)) === (was.data.inputs === 2)) return was;
     }
     same = false;
     const node = nodeOf(entry, palette, id => byId.get(id));

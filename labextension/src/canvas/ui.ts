@@ -2,6 +2,7 @@
 
 import { useCallback, useMemo, useState, type ReactNode } from 'react';
 import type { Point } from '../model/geometry.js';
+import type { JoinInput } from '../model/joinInputs.js';
 import type { WireEnds } from '../model/entry.js';
 import { NO_FILTER, type DebugFilter } from './debug/filter.js';
 import type { NumberedEvent } from '../model/live.js';
@@ -49,6 +50,8 @@ export type Chooser =
       readonly from: { readonly node: string; readonly port: number } | null;
       /** The node that the new one leads to: the wire was drawn from its input. */
       readonly before?: string;
+      /** The input of that node, if it is a join. */
+      readonly input?: JoinInput | undefined;
       /** The wire that the new node goes into. */
       readonly into?: WireEnds;
     };

@@ -4,6 +4,7 @@ import type { DropScope } from '../canvas/extras.js';
 import { isObject, newId, textOf } from '../model/entry.js';
 import type { Point } from '../model/geometry.js';
 import { openerOf, withPath } from '../model/fileOpeners.js';
+import type { JoinTarget } from '../model/joinInputs.js';
 import { reasonOf } from '../model/reason.js';
 
 /** Well below Jupyter's limit of 10 MiB for a message, also in base64. */
@@ -15,7 +16,8 @@ const STEP_Y = 80;
 export async function addFiles(
   scope: () => DropScope,
   files: readonly (File | string)[],
-  at: Point
+  at: Point,
+  target?: JoinTarget
 ): Promise<void> {
   const { live, palette, host, locked, actions } = scope();
   if (locked) {
@@ -38,7 +40,7 @@ export async function addFiles(
           ? host.ask('files.locate', { root: root(), path: file })
           : upload(scope(), file);
       const fields = withPath(opener.field, '', textOf(await located));
-      actions.add(opener.type.type, { x: at.x, y }, { fields });
+      actions.add(opener.type.type, { x: at.x, y }, { ...target, fields });
       y += STEP_Y;
     } catch (error) {
       failures.push(`${name} was not added. ${reasonOf(error)}`);

@@ -23,7 +23,7 @@ export function parseLabels(data: unknown): readonly Label[] {
 }
 
 /** The part of a node type that labels are built from. */
-interface LabeledType {
+export interface LabeledType {
   readonly label: string;
   readonly labels: readonly Label[];
   readonly marks: readonly Label[];

@@ -6,6 +6,7 @@
 import { isObject, sameJson, textOf, type Entry, type Json, type JsonObject } from './entry.js';
 import { parseLabels, type Label } from './labels.js';
 import { parsePortTypes, type PortTypes } from './portTypes.js';
+import { parsePhrases, type Phrase } from './summaries.js';
 
 /** Output ports: a number, or the config field that holds it. */
 export type Outputs = number | { readonly field: string; readonly by: 'value' | 'length' };
@@ -18,6 +19,9 @@ export interface NodeType {
   readonly marks: readonly Label[];
   /** Its nodes are drawn with a second line, which says what they do. */
   readonly hasSummary?: boolean;
+  readonly summary?: readonly Phrase[];
+  /** An unnamed node shows the name of its type above its summary, instead of its label. */
+  readonly summaryReplacesLabel?: boolean;
   readonly color: string;
   readonly icon: string;
   readonly inputs: number;
@@ -126,6 +130,8 @@ function parseType(data: unknown): NodeType | null {
     labels: parseLabels(data['labels']),
     marks: parseLabels(data['marks']),
     hasSummary: data['hasSummary'] === true,
+    summary: parsePhrases(data['summary']),
+    summaryReplacesLabel: data['summaryReplacesLabel'] === true,
     color: /^#[0-9a-f]{6}$/i.test(textOf(data['color'])) ? textOf(data['color']) : '#cccccc',
     icon: textOf(data['icon']) || 'unknown',
     inputs: data['inputs'] === 0 ? 0 : 1,

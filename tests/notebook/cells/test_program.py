@@ -364,6 +364,44 @@ def test_a_join_names_its_second_table(notebook):
     )
 
 
+JOINED = (
+    'a = flow.read_table("a.csv", name="a")\n'
+    'b = flow.read_table("b.csv", name="b")\n'
+    'a.join_tables(b, on={"x": "y"}).sort_rows("x")'
+)
+
+
+def test_swapping_the_tables_of_a_join_swaps_them_in_the_code(notebook):
+    book = notebook(HEAD + JOINED)
+    book.draw(lambda c: c.set("join-tables", right="a", keys=[{"column": "y", "other": "x"}]))
+    assert body(book).endswith('\nb.join_tables(a, on={"y": "x"}).sort_rows("x")')
+
+
+def test_a_chained_first_table_can_become_the_second(notebook):
+    book = notebook(
+        f'{HEAD}b = flow.read_table("b.csv", name="b")\n'
+        'flow.read_table("a.csv", name="a").join_tables(b, on="x").sort_rows("x")'
+    )
+    book.draw(lambda c: c.set("join-tables", right="a"))
+    assert body(book).endswith('\nb.join_tables(a, on="x").sort_rows("x")')
+
+
+def test_the_second_table_of_a_join_is_unwired_and_wired_again(notebook):
+    book = notebook(HEAD + JOINED)
+    book.draw(lambda c: c.set("b", wires=[[]]), lambda c: c.set("join-tables", right=""))
+    assert body(book).endswith('\na.join_tables(on={"x": "y"}).sort_rows("x")')
+    book.draw(lambda c: c.connect("b", "join-tables"), lambda c: c.set("join-tables", right="b"))
+    assert body(book) == JOINED
+
+
+def test_a_join_can_get_its_second_table_before_its_first(notebook):
+    book = notebook(HEAD + JOINED)
+    book.draw(lambda c: c.set("a", wires=[[]]))
+    assert body(book).endswith('\nflow.join_tables(b, on={"x": "y"}).sort_rows("x")')
+    book.draw(lambda c: c.connect("a", "join-tables"))
+    assert body(book) == JOINED
+
+
 def test_arrows_stay_arrows(notebook):
     book = notebook(f"{HEAD}a = flow.add('inject')\nb = flow.add('debug')\na >> b")
     book.draw(lambda c: c.splice(c.add("json", "new"), "inject", "debug"))

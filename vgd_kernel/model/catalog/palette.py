@@ -21,6 +21,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     """Return one node type as a JSON object; ``name`` is its qualified name where it needs one.
 
     Keys: ``type``, ``category``, ``label``, ``labels`` and ``marks`` (see `model.catalog.labels`),
+    ``hasSummary``, ``summary`` and ``summaryReplacesLabel`` (see `model.catalog.summaries`),
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
     ``bestFor``, ``previews`` (for table steps), ``needsInput`` (it never starts without a wire),
@@ -40,6 +41,8 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
         "labels": [label.to_json() for label in spec.labels],
         "marks": [mark.to_json() for mark in spec.marks],
         "hasSummary": spec.has_summary,
+        "summary": [phrase.to_json() for phrase in spec.summary],
+        "summaryReplacesLabel": spec.summary_replaces_label,
         "color": spec.color,
         "icon": spec.icon,
         "inputs": spec.inputs,

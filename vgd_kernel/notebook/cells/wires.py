@@ -16,7 +16,12 @@ from vgd_kernel.notebook.cells.arguments import Arguments, value_of
 from vgd_kernel.notebook.cells.call_locations import GATHERING, receiver_of
 from vgd_kernel.notebook.cells.comparison import Difference, Wire
 from vgd_kernel.notebook.cells.editor import ANYTHING, WIRES, Editor, live_wires
-from vgd_kernel.notebook.cells.fields import drop_call, setters_of
+from vgd_kernel.notebook.cells.fields import (
+    drop_call,
+    setters_of,
+    signature_of_step,
+    written_arguments,
+)
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
@@ -143,6 +148,50 @@ def drop_repeated_sources(editor: Editor) -> None:
             if (output := replay.output(code)) and output in named:
                 _cut_step(editor, step, Difference("unwire", output[0], id, output[1]))
                 break
+
+
+def swap_sources(editor: Editor) -> None:
+    """Turn ``a.join_tables(b)`` into ``b.join_tables(a)`` where ``a`` becomes the second table."""
+    for each in editor.pending("field", "reference"):
+        if each.id in editor.replay.makers and _swapped_sources(editor, each):
+            editor.all(partial(_swap, editor, each))
+
+
+def _swapped_sources(editor: Editor, field: Difference) -> tuple[ast.expr, ast.expr] | None:
+    """Return the receiver of a node's call and its sender argument, if they must change places."""
+    replay, step = editor.replay, editor.replay.makers[field.id]
+    if not isinstance(step.code, ast.Call) or not step.call.type or step.node != field.id:
+        return None
+    signature, receiver = signature_of_step(replay, step), receiver_of(step.code)
+    first = replay.output(receiver)
+    if signature is None or first is None or first[0] != editor.target[field.id].get(field.key):
+        return None
+    for name, parameter in signature.parameters.items():
+        if parameter.refers_to == "sender" and field.key in parameter.keys:
+            for argument in map(value_of, written_arguments(replay, step).get(name, ())):
+                second = replay.output(argument)
+                if second and field.id in editor.receivers(*second):
+                    return receiver, argument
+    return None
+
+
+def _swap(editor: Editor, field: Difference) -> bool:
+    for index in (0, 1):  # only variables can change places without reordering their calls
+        sources = _swapped_sources(editor, field)
+        output = sources and editor.replay.output(sources[index])
+        if not output or not editor.expose(output[0]):
+            return False
+    sources = _swapped_sources(editor, field)
+    if sources is None:
+        return False
+    receiver, argument = sources
+    statement = editor.replay.makers[field.id].statement
+    text = statement.text
+    edits = [
+        text.replacing(receiver, text.code(argument)),
+        text.replacing(argument, text.code(receiver)),
+    ]
+    return editor.edit(statement, edits, [field])
 
 
 # Adding wires

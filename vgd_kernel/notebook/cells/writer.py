@@ -65,6 +65,7 @@ def write_graph(editor: Editor) -> None:
         wires.ungroup(editor)
         nodes.add_shared()
         waiting.remove_after(editor)
+        wires.swap_sources(editor)
         write_fields(editor, besides=(*_LATER, "z"), may_append=False)
         wires.remove_entries(editor, may_append=False)
         nodes.insert()

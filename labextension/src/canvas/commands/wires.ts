@@ -2,6 +2,8 @@
 
 import { addJunctions, detachNodes, linkedWith, type Cut } from '../../model/rewire.js';
 import type { Point } from '../../model/geometry.js';
+import { canSwapInputs, senderField, swapInputs } from '../../model/joinInputs.js';
+import type { Entry } from '../../model/entry.js';
 import type { Tool, Wiring } from '../ui.js';
 import { hasNodes, type EditorCommand, type Scope } from './command.js';
 
@@ -33,6 +35,13 @@ function wiringOf({ graph }: Scope): Wiring | null {
   return node !== undefined && nodes.length === 0 ? { node } : null;
 }
 
+/** The selected node, if it is a single join. */
+function selectedJoin({ graph, snapshot, palette }: Scope): Entry | undefined {
+  const [id = '', ...others] = graph.selected;
+  const entry = snapshot.byId.get(id);
+  return entry && others.length === 0 && senderField(palette.get(entry.type)) ? entry : undefined;
+}
+
 export const WIRES: readonly EditorCommand[] = [
   {
     id: 'lead-wire',
@@ -46,6 +55,26 @@ export const WIRES: readonly EditorCommand[] = [
     run: scope => {
       const from = wiringOf(scope);
       if (from) scope.ui.set({ chooser: { kind: 'wire', from } });
+    }
+  },
+  {
+    id: 'swap-tables',
+    label: 'Swap first and second table',
+    group: 'Edit',
+    menus: ['node'],
+    edits: true,
+    offered: scope => selectedJoin(scope) !== undefined,
+    enabled: scope => {
+      const join = selectedJoin(scope);
+      const { snapshot, palette } = scope;
+      return join !== undefined && canSwapInputs(snapshot.entries, join, palette.get(join.type));
+    },
+    run: scope => {
+      const join = selectedJoin(scope);
+      if (!join) return;
+      scope.actions.change(writer => {
+        swapInputs(writer, scope.palette, join.id);
+      });
     }
   },
   {

@@ -8,6 +8,7 @@ import { openerOf } from '../../model/fileOpeners.js';
 import { reasonOf } from '../../model/reason.js';
 import type { Scope } from '../commands/command.js';
 import { useEditor } from '../context.js';
+import { inputAt } from '../stage/dropOnInput.js';
 
 /** JupyterLab's file browser drags the paths of its items under this type. */
 const CONTENTS_MIME = 'application/x-jupyter-icontents';
@@ -72,9 +73,10 @@ async function addNodes(
   files: readonly (File | string)[],
   at: Point
 ): Promise<void> {
-  const { host, live } = scope();
+  const { host, live, graph } = scope();
+  const target = files.length === 1 ? inputAt(at, graph.nodes) : undefined;
   try {
-    await (await host.extras()).addFiles(scope, files, at);
+    await (await host.extras()).addFiles(scope, files, target?.at ?? at, target);
   } catch (error) {
     live.say('error', reasonOf(error));
   }

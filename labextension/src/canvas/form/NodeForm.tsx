@@ -13,6 +13,7 @@ import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
 import { NextSteps } from './NextSteps.js';
+import { useSharedFields } from './typedFields.js';
 import { firstFields, untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
 import { renderSlot, SLOTS } from '../slots.js';
@@ -37,6 +38,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const [changes, setChanges] = useState(before.changes);
   const [secrets, setSecrets] = useState(before.secrets);
   const end = useDraft(entry, { changes, secrets });
+  useSharedFields(store, entry.id, changes);
   const [part, setPart] = useState('properties');
   const isRestored = Object.keys(before.changes).length > 0;
   const [refused, setRefused] = useState('');

@@ -3,16 +3,19 @@
 import { getBezierPath, Position, useReactFlow, ViewportPortal } from '@xyflow/react';
 import type { JSX } from 'react';
 import { useEditor } from '../context.js';
+import { inputOfHandle } from '../elements.js';
 import { portOf } from '../graph.js';
 
 export function PendingWire(): JSX.Element | null {
   const { chooser } = useEditor().ui;
   const flow = useReactFlow();
   if (chooser?.kind !== 'add') return null;
-  const { at, from, before = '' } = chooser;
+  const { at, from, before = '', input } = chooser;
   const node = flow.getInternalNode(from?.node ?? before);
   const ports = node?.internals.handleBounds?.[from ? 'source' : 'target'];
-  const port = ports?.find(({ id }) => !from || portOf(id) === from.port);
+  const port = ports?.find(({ id }) =>
+    from ? portOf(id) === from.port : inputOfHandle(id) === input
+  );
   if (!node || !port) return null;
   const { x, y } = node.internals.positionAbsolute;
   const end = { x: x + port.x + port.width / 2, y: y + port.y + port.height / 2 };

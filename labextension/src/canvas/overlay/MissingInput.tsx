@@ -1,7 +1,8 @@
 /** Marks a node that lacks a wire which it needs. */
 
 import { useCallback, useSyncExternalStore, type JSX } from 'react';
-import { isObject, textOf, type Entry } from '../../model/entry.js';
+import { textOf, type Entry } from '../../model/entry.js';
+import { senderField } from '../../model/joinInputs.js';
 import type { NodeType } from '../../model/palette.js';
 import { sendersOf } from '../../model/senders.js';
 import { useLive, useServices } from '../context.js';
@@ -30,12 +31,4 @@ export function MissingInput(props: { entry: Entry; type: NodeType }): JSX.Eleme
       {text}
     </span>
   ) : null;
-}
-
-/** The field that chooses one of two senders, or an empty string. */
-function senderField({ schema: { properties } }: NodeType): string {
-  const fields = Object.entries(isObject(properties) ? properties : {});
-  const isSender = (field: unknown): boolean =>
-    isObject(field) && isObject(field['x-vgd']) && field['x-vgd']['widget'] === 'sender';
-  return fields.find(([, field]) => isSender(field))?.[0] ?? '';
 }

@@ -13,11 +13,11 @@ import {
 } from '@xyflow/react';
 import { useEffect, useRef } from 'react';
 import type { Point } from '../../model/geometry.js';
-import { checkWire } from '../../model/checkWire.js';
+import { checkWireTo } from '../../model/joinInputs.js';
 import type { WireEnds } from '../../model/entry.js';
 import { useEditor } from '../context.js';
 import { portOf } from '../graph.js';
-import type { CanvasNode, Wire } from '../elements.js';
+import { inputOfHandle, type CanvasNode, type Wire } from '../elements.js';
 import { useStable } from '../stable.js';
 import { elementsAt } from '../shadowDom.js';
 
@@ -87,11 +87,13 @@ export function useWireHandlers(): WireHandlers {
     };
   }, [stage]);
   return {
-    isValidConnection: useStable(
-      connection => checkWire(endsOf(connection), scope().snapshot.byId, palette).allowed
-    ),
+    isValidConnection: useStable(connection => {
+      const input = inputOfHandle(connection.targetHandle);
+      return checkWireTo(endsOf(connection), input, scope().snapshot.byId, palette).allowed;
+    }),
     onConnect: useStable(connection => {
-      if (!cancelled.current) actions.wire(endsOf(connection));
+      if (cancelled.current) return;
+      actions.wire(endsOf(connection), inputOfHandle(connection.targetHandle));
     }),
     onConnectEnd: useStable((event, end) => {
       if (cancelled.current || reconnecting.current || end.isValid || !end.fromNode || end.toNode)
@@ -100,18 +102,20 @@ export function useWireHandlers(): WireHandlers {
       const node = end.fromNode.id;
       const forward = end.fromHandle.type === 'source';
       const port = forward ? portOf(end.fromHandle.id) : 0;
+      const input = inputOfHandle(end.fromHandle.id);
       const onto = nodeAt(point);
       if (onto !== null) {
         if (onto === node) return;
-        actions.wire({ source: forward ? node : onto, port, target: forward ? onto : node });
+        actions.wire({ source: forward ? node : onto, port, target: forward ? onto : node }, input);
         return;
       }
       const at = flow.screenToFlowPosition(point);
-      const ends = forward ? { from: { node, port } } : { from: null, before: node };
+      const ends = forward ? { from: { node, port } } : { from: null, before: node, input };
       ui.set({ chooser: { kind: 'add', at, ...ends } });
     }),
     onReconnect: useStable((old, connection) => {
-      if (old.data && !cancelled.current) actions.rewire(old.data.ends, endsOf(connection));
+      if (!old.data || cancelled.current) return;
+      actions.rewire(old.data.ends, endsOf(connection), inputOfHandle(connection.targetHandle));
     }),
     onReconnectStart: useStable(() => {
       reconnecting.current = true;

@@ -16,7 +16,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, co
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError, Term
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
@@ -56,6 +56,12 @@ class AddColumn(TableStep):
     spec = step_spec(
         "add column",
         icon="plus",
+        summary=(
+            Phrase("{column} = {expression}", {"mode": ["expression"]}),
+            Phrase("{column} = {left} {operator} {right}", _CALCULATES),
+            Phrase("{column} = {left} {operator} {number}", _CALCULATES),
+        ),
+        summary_replaces_label=True,
         needs=("left", "expression"),
         tags=(
             "formula",

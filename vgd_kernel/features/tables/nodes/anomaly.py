@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.nodes._series import (
     score_of,
 )
 from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, Points, SeriesTable, StreamNode
-from vgd_kernel.model import Context, Message, NodeSpec, Receive
+from vgd_kernel.model import Context, Message, NodeSpec, Phrase, Receive
 from vgd_kernel.model.form import hint
 
 EARLIEST = 5
@@ -65,6 +65,7 @@ class Anomaly(StreamNode):
         category="data",
         color="#B8D8BA",
         icon="bolt",
+        summary=(Phrase("[{column}, ]threshold {threshold}"),),
         reaches="nothing",
         outputs=2,
         output_labels=("usual", "unusual"),

@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_
 from vgd_kernel.features.tables.nodes._table import Table, counted, literal, quoted
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
-from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model import Context, Message, Phrase, Receive, Rows
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
@@ -131,6 +131,20 @@ class Check(Item):
         return f"at least {self.min}" if self.min else f"at most {self.max}"
 
 
+_RULE = (
+    Phrase("{min} to {max} rows", {"test": ["row count"]}),
+    Phrase("at least {min} rows", {"test": ["row count"]}),
+    Phrase("at most {max} rows", {"test": ["row count"]}),
+    Phrase("[{columns} ]between {min} and {max}", {"test": ["in range"]}),
+    Phrase("[{columns} ]>= {min}", {"test": ["in range"]}),
+    Phrase("[{columns} ]<= {max}", {"test": ["in range"]}),
+    Phrase("[{columns} ]in ({values})", {"test": ["in list"]}),
+    Phrase("has {columns}", {"test": ["has columns"]}),
+    Phrase("has exactly {columns}", {"test": ["exact columns"]}),
+    Phrase("[{columns} ]{test}", {"test": ["not empty", "unique"]}),
+)
+
+
 class CheckTable(TableStep):
     """Validates a table, and either fails or routes the bad rows to a second output.
 
@@ -149,6 +163,7 @@ class CheckTable(TableStep):
     spec = step_spec(
         "check table",
         icon="flask",
+        summary=(Phrase("{rules}", rows={"rules": Rows(Check, _RULE, "; ")}),),
         needs=("rules", "rules.test", "rules.values"),
         outputs=2,
         output_labels=("valid rows", "bad rows"),

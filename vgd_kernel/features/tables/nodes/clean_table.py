@@ -29,6 +29,7 @@ from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import VARIES, Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -210,6 +211,19 @@ class Cleaning(Item):
         return converted(table, name, f"parse_numbers({code})", "number", advice, field)
 
 
+_RULE = (
+    Phrase("fill[ {columns}] with {value}", {"action": ["fill"]}),
+    Phrase("fill[ {columns}] {action}", {"action": ["down", "up"]}),
+    Phrase("fill[ {columns}] with the {action}", {"action": ["mean", "median"]}),
+    Phrase("remove rows without {columns}", {"action": ["incomplete"]}),
+    Phrase("remove incomplete rows", {"action": ["incomplete"]}),
+    Phrase("remove {action}", {"action": ["blank rows", "blank columns"]}),
+    Phrase("replace {value}[ with {to}][ in {columns}]", {"action": ["replace"]}),
+    Phrase("convert[ {columns}] to {action}", {"action": ["number", "text", "duration"]}),
+    Phrase("{action}[ {columns}]", {"action": ["trim", "interpolate"]}),
+)
+
+
 class CleanTable(TableStep):
     """Fills or drops missing values, trims and replaces values, and converts text to numbers.
 
@@ -235,6 +249,7 @@ class CleanTable(TableStep):
         "clean table",
         aliases=("fill and clean",),
         icon="heal",
+        summary=(Phrase("{rules}", rows={"rules": Rows(Cleaning, _RULE, "; ")}),),
         needs=("rules", "rules.action", "rules.value"),
         tags=(
             *("missing", "empty", "null", "nan", "blank", "fillna", "dropna", "impute", "replace"),

@@ -24,6 +24,7 @@ from vgd_kernel.model import (
     Message,
     Node,
     NodeSpec,
+    Phrase,
     Receive,
     text_field,
 )
@@ -62,6 +63,11 @@ class DataFrame(Node):
         category="data",
         color="#B8D8BA",
         icon="table",
+        summary=(
+            Phrase("one message per row", {"mode": ["rows"]}),
+            Phrase("collect[ {count}] messages", {"mode": ["collect"]}),
+            Phrase("to a table[: {columns}]"),
+        ),
         reaches="nothing",
         shares="nothing",
         accepts={"=property": ("array", "object", "string", "table", "buffer")},

@@ -27,7 +27,7 @@ from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
@@ -104,6 +104,26 @@ class DatesAndTexts(TableStep):
         "dates and texts",
         label="dates and text",
         icon="clock",
+        summary=(
+            Phrase("[{to} = ]{column} as dates", {"action": ["read"]}),
+            Phrase("[{to} = ]{part} of {column}", {"action": ["part"]}),
+            Phrase("[{to} = ]{column} by {period}", {"action": ["period"]}),
+            Phrase("[{to} = ]{column} + {months} months", {"action": ["months"]}),
+            Phrase("[{to} = ]{column} as {format}", {"action": ["write"]}),
+            Phrase("[{to} = ]{column} in {zone}", {"action": ["zone"]}),
+            Phrase("[{to} = ]{action}case {column}", {"action": ["lower", "upper"]}),
+            Phrase("[{to} = ]Title Case {column}", {"action": ["title"]}),
+            Phrase("[{to} = ]length of {column}", {"action": ["length"]}),
+            Phrase(
+                "[{to} = ]replace {find}[ with {replacement}] in {column}", {"action": ["replace"]}
+            ),
+            Phrase("[{to} = ]part {piece} of {column}", {"action": ["split"]}),
+            Phrase("[{to} = ]extract {pattern} from {column}", {"action": ["extract"]}),
+            Phrase("[{to} = ]pad {column} to {width}", {"action": ["pad"]}),
+            Phrase("split {column} into {action}", {"action": ["rows", "columns"]}),
+            Phrase("[{to} = ]{action} {column}"),
+        ),
+        summary_replaces_label=True,
         needs=("column", "find", "pattern"),
         tags=(
             *("date", "time", "datetime", "month", "year", "week", "parse", "format", "timezone"),

@@ -25,7 +25,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, co
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.preview import FieldError, Term
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, Rows, text_field
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -140,6 +140,28 @@ class Condition(Item):
         return constant(number if is_number and number is not None else text or None)
 
 
+_RULE = (
+    Phrase("{column} is {test}", {"test": ["empty", "not empty"]}),
+    Phrase("{column} {test} ({values})", {"test": ["in", "not in"]}),
+    Phrase("{column} between {value} and {value2}", {"test": ["between"]}),
+    Phrase("{column} >= {value}", {"test": ["between"]}),
+    Phrase("{column} <= {value2}", {"test": ["between"]}),
+    Phrase("{column} {test} with {value}", {"test": ["starts", "ends"]}),
+    Phrase("{column} does not contain {value}", {"test": ["not contains"]}),
+    Phrase("{column} {test} {value}", {"test": _WITH_VALUE}),
+)
+_ALL_RULES = {"rules": Rows(Condition, _RULE, " and ")}
+_ANY_RULE = {"rules": Rows(Condition, _RULE, " or ")}
+_SUMMARY = (
+    Phrase("{expression}", {"mode": ["expression"], "action": ["keep"]}),
+    Phrase("remove {expression}", {"mode": ["expression"]}),
+    Phrase("{rules}", {**_BY_RULES, "action": ["keep"], "match": ["all"]}, _ALL_RULES),
+    Phrase("{rules}", {**_BY_RULES, "action": ["keep"], "match": ["any"]}, _ANY_RULE),
+    Phrase("remove {rules}", {**_BY_RULES, "match": ["all"]}, _ALL_RULES),
+    Phrase("remove {rules}", {**_BY_RULES, "match": ["any"]}, _ANY_RULE),
+)
+
+
 class FilterRows(TableStep):
     """Keeps or removes the rows of a table that match conditions.
 
@@ -158,6 +180,8 @@ class FilterRows(TableStep):
     spec = step_spec(
         "filter rows",
         icon="filter",
+        summary=_SUMMARY,
+        summary_replaces_label=True,
         needs=("rules", "expression", *(f"rules.{name}" for name in Condition.model_fields)),
         tags=(
             "filter",

@@ -14,7 +14,7 @@ from vgd_kernel.features.tables.nodes._backtest import Backtest, Candidates, Est
 from vgd_kernel.features.tables.nodes._series import MIN_VALUES, Outlook, Series
 from vgd_kernel.features.tables.nodes._streams import STREAM_FORM, Points, SeriesTable, StreamNode
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Context, Message, NodeSpec, Receive
+from vgd_kernel.model import Context, Message, NodeSpec, Phrase, Receive
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
@@ -62,6 +62,7 @@ class Forecast(StreamNode):
         category="data",
         color="#B8D8BA",
         icon="chart",
+        summary=(Phrase("[{column}, ]{ahead_s} s ahead"),),
         reaches="nothing",
         outputs=2,
         output_labels=("within limits", "will exceed a limit"),

@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.nodes._summaries import (
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label
+from vgd_kernel.model import Label, Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -62,6 +62,19 @@ class Figure(Item):
     separator: Text = Field(default=", ", title="Separator")
 
 
+FIGURE_ROWS = Rows(
+    Figure,
+    (
+        Phrase("count", {"function": ["count"]}),
+        Phrase("count {column}", {"function": ["filled"]}),
+        Phrase("{fraction} quantile {column}", {"function": ["quantile"]}),
+        Phrase("correlation {column} with {other}", {"function": ["correlation"]}),
+        Phrase("{function} {column}"),
+    ),
+)
+"""The aggregations in a node's second line."""
+
+
 class GroupRows(TableStep):
     """Groups rows and aggregates each group with sums, averages, counts and more.
 
@@ -81,6 +94,11 @@ class GroupRows(TableStep):
         "group rows",
         aliases=("group and summarise", "group and summarize"),
         icon="group",
+        summary=(
+            Phrase("by {by}[: {summaries}]", rows={"summaries": FIGURE_ROWS}),
+            Phrase("{summaries}", rows={"summaries": FIGURE_ROWS}),
+        ),
+        summary_replaces_label=True,
         needs=("by", "summaries", "summaries.function", "summaries.column"),
         tags=(
             *("groupby", "group by", "aggregate", "summarize", "summary", "sum", "total", "count"),

@@ -37,7 +37,7 @@ from vgd_kernel.features.tables.nodes._table import (
 )
 from vgd_kernel.features.tables.nodes._warnings import expect_inputs
 from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview
-from vgd_kernel.model import Context, Label, Message, Receive, text_field
+from vgd_kernel.model import Context, Label, Message, Phrase, Receive, Rows, text_field
 from vgd_kernel.model.errors import ExpressionError, QueueFullError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
@@ -75,12 +75,17 @@ class JoinKey(Item):
     other: Text = Field(default="", title="In the second table")
 
 
+_KEYS = {"keys": Rows(JoinKey, (Phrase("{column}[ = {other}]"),), " and ")}
+
+
 class JoinTables(TableStep):
     """Joins two tables on key columns, or appends one table to the other.
 
-    Wire both tables to the input, and choose which node sends the **second table**. Rows match when
-    their **keys** are equal. With no keys selected, all columns with the same name are used. A
-    missing key never matches. Duplicate column names get the suffix `_2`.
+    Wire the first table to the input **1st** and the second table to **2nd**. If a topic names the
+    **second table**, the node has one input for both.
+
+    Rows match when their **keys** are equal. With no keys selected, all columns with the same name
+    are used. A missing key never matches. Duplicate column names get the suffix `_2`.
 
     Keys are never changed. The number 7 matches the text `7`, but not `007`. A warning reports keys
     that differ only in case, spaces or number format (also `9:30` and `09:30:00`),
@@ -102,6 +107,15 @@ class JoinTables(TableStep):
     spec = step_spec(
         "join tables",
         icon="merge",
+        summary=(
+            Phrase("second below first", {"how": ["append"]}),
+            Phrase("every pair of rows", {"how": ["cross"]}),
+            Phrase("on {keys}, as-of", _AS_OF, _KEYS),
+            Phrase("on {keys}, {how}", rows=_KEYS),
+            Phrase("on common columns, as-of", _AS_OF),
+            Phrase("on common columns, {how}"),
+        ),
+        summary_replaces_label=True,
         needs=("keys.column",),
         roles=("combines inputs",),
         tags=(

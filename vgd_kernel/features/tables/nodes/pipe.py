@@ -9,7 +9,7 @@ from pydantic import ValidationInfo, field_validator
 
 from vgd_kernel.features.tables.nodes._function_step import FunctionSteps
 from vgd_kernel.features.tables.nodes._step import step_spec
-from vgd_kernel.model import Context, Receive, code_field
+from vgd_kernel.model import Context, Phrase, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
 from vgd_kernel.model.python.syntax import parse_python
@@ -43,6 +43,7 @@ class Pipe(PythonCodeNode):
     spec = step_spec(
         "pipe",
         icon="python",
+        summary=(Phrase("Python function[ with {arguments}]"),),
         shares="nothing",
         tags=("apply", "custom", "transform", "own function", "udf"),
     )

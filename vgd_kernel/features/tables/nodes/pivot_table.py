@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._summaries import (
 from vgd_kernel.features.tables.nodes._table import Table, kind_of, literal, quoted
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
@@ -51,6 +51,12 @@ class PivotTable(TableStep):
         "pivot table",
         aliases=("pivot and unpivot",),
         icon="grid",
+        summary=(
+            Phrase("unpivot[ {columns}] to {namesTo}, {valuesTo}", _UNPIVOTS),
+            Phrase("[{rows} ]by {column}: count", {"function": ["count"]}),
+            Phrase("[{rows} ]by {column}[: {function} {values}]"),
+        ),
+        summary_replaces_label=True,
         needs=("rows", "column", "values"),
         tags=(
             "melt",

@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumber_ch
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.preview import Arrival, Preview
-from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
+from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Phrase, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
@@ -73,6 +73,14 @@ class Plot(Node):
         category="data",
         color=OUTPUT_COLOR,
         icon="chart",
+        summary=(
+            Phrase("map[ of {value}][ by {region}]", {"kind": ["map"]}),
+            Phrase("{yColumns}[ by {xColumn}]", {"kind": ["auto"]}),
+            Phrase("automatic chart[ by {xColumn}]", {"kind": ["auto"]}),
+            Phrase("{kind}: {yColumns}[ by {xColumn}]"),
+            Phrase("{kind}: {xColumn}"),
+            Phrase("{kind} chart"),
+        ),
         reaches="nothing",
         shares="nothing",
         displays=True,

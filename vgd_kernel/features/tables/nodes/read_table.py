@@ -36,7 +36,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
 )
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview
-from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model import Context, Label, Message, NodeSpec, Phrase, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.form import Browse, hint
@@ -125,6 +125,10 @@ class ReadTable(TableFileNode):
         roles=("input",),
         color=SOURCE_COLOR,
         icon="import",
+        summary=(
+            Phrase("read table[, sheet {sheet}]", {"name": [""]}),  # the label is the path
+            Phrase("{path}[, sheet {sheet}]"),
+        ),
         reaches="files, network",
         guarded=True,
         button="press",

@@ -13,14 +13,22 @@ from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_
 from vgd_kernel.features.tables.nodes._summaries import METHODS, aggregated
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
-from vgd_kernel.features.tables.nodes.group_rows import SUMMARIES_FORM, Figure, aggregations_of
+from vgd_kernel.features.tables.nodes.group_rows import (
+    FIGURE_ROWS,
+    SUMMARIES_FORM,
+    Figure,
+    aggregations_of,
+)
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
 _CLOCK_PERIODS = {"second": ("s", 60), "minute": ("min", 60), "hour": ("h", 24)}
 """The unit in pandas, and how many of it make the next one."""
+
+
+_FIGURES = {"summaries": FIGURE_ROWS}
 
 
 class Resample(TableStep):
@@ -38,6 +46,11 @@ class Resample(TableStep):
     spec = step_spec(
         "resample",
         icon="clock",
+        summary=(
+            Phrase("{column} per {period}[ by {by}][: {summaries}]", {"every": [1]}, _FIGURES),
+            Phrase("{column} per {every} {period}s[ by {by}][: {summaries}]", rows=_FIGURES),
+        ),
+        summary_replaces_label=True,
         needs=("column", "period", "summaries", "summaries.function", "summaries.column"),
         tags=("downsample", "upsample", "time bucket", "per day", "per month", "fill gaps"),
         labels=(Label("resample {column} by {period}"),),

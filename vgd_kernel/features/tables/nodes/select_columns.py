@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label
+from vgd_kernel.model import Label, Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -20,6 +20,9 @@ class Rename(Item):
 
     column: Text = Field(default="", title="Column")
     to: Text = Field(default="", title="New name")
+
+
+_RENAMES = {"renames": Rows(Rename, (Phrase("{column} → {to}"),))}
 
 
 class SelectColumns(TableStep):
@@ -37,6 +40,13 @@ class SelectColumns(TableStep):
         "select columns",
         aliases=("select and rename columns",),
         icon="table",
+        summary=(
+            Phrase("remove {columns}[; {renames}]", {"action": ["drop"]}, _RENAMES),
+            Phrase("{columns} first[; {renames}]", {"action": ["front"]}, _RENAMES),
+            Phrase("{columns}[; {renames}]", rows=_RENAMES),
+            Phrase("{renames}", rows=_RENAMES),
+        ),
+        summary_replaces_label=True,
         needs=("columns", "renames", "renames.column", "renames.to"),
         tags=(
             "select",

@@ -10,7 +10,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import sorted_rows
-from vgd_kernel.model import Label
+from vgd_kernel.model import Label, Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 
@@ -20,6 +20,12 @@ class SortKey(Item):
 
     column: Text = Field(default="", title="Column")
     order: Literal["ascending", "descending"] = Field(default="ascending", title="Order")
+
+
+SORT_KEY_ROWS = Rows(
+    SortKey, (Phrase("{column} descending", {"order": ["descending"]}), Phrase("{column}"))
+)
+"""The sort keys in a node's second line."""
 
 
 class SortRows(TableStep):
@@ -36,6 +42,11 @@ class SortRows(TableStep):
     spec = step_spec(
         "sort rows",
         icon="sort",
+        summary=(
+            Phrase("by {by}", {"limit": [0]}, {"by": SORT_KEY_ROWS}),
+            Phrase("first {limit} by {by}", rows={"by": SORT_KEY_ROWS}),
+        ),
+        summary_replaces_label=True,
         needs=("by", "by.column", "by.order"),
         tags=("order", "order by", "arrange", "rank", "top", "largest", "descending", "top k"),
         best_for=("sorter",),

@@ -11,7 +11,7 @@ from vgd_kernel.features.tables.nodes._columns import warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
-from vgd_kernel.model import Label
+from vgd_kernel.model import Label, Phrase
 from vgd_kernel.model.form import hint
 
 
@@ -29,6 +29,19 @@ class UniqueRows(TableStep):
         "unique rows",
         aliases=("unique and sample",),
         icon="copy",
+        summary=(
+            Phrase("one row per {columns}", {"action": ["unique"], "keep": ["first"]}),
+            Phrase("last row per {columns}", {"action": ["unique"], "keep": ["last"]}),
+            Phrase(
+                "rows without duplicates[ in {columns}]", {"action": ["unique"], "keep": ["none"]}
+            ),
+            Phrase("all columns compared", {"action": ["unique"]}),
+            Phrase("rows with the same {columns}", {"action": ["duplicates"]}),
+            Phrase("identical rows", {"action": ["duplicates"]}),
+            Phrase("random, seed {seed}", {"action": ["sample", "share"], "name": [""]}),
+            Phrase("sample {percent} %", {"action": ["share"]}),
+            Phrase("{action} {count} rows"),
+        ),
         tags=(
             *("distinct", "duplicates", "deduplicate", "dedupe", "sample", "random", "head"),
             *("tail", "limit", "first", "last", "shuffle"),

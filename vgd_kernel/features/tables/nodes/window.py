@@ -12,9 +12,9 @@ from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import sort_key
-from vgd_kernel.features.tables.nodes.sort_rows import SortKey
+from vgd_kernel.features.tables.nodes.sort_rows import SORT_KEY_ROWS, SortKey
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model import Label, text_field
+from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 
@@ -35,6 +35,7 @@ _LABELS = {
     "top": "Keep the top rows",
 }
 _RANKINGS = ("rank", "dense rank", "row number", "top")
+_ORDER = {"order": SORT_KEY_ROWS}
 
 
 class Window(TableStep):
@@ -58,6 +59,16 @@ class Window(TableStep):
     spec = step_spec(
         "window",
         icon="range",
+        summary=(
+            Phrase(
+                "top {size}[ of {column}][ by {order}][ per {by}]", {"function": ["top"]}, _ORDER
+            ),
+            Phrase("{size}-row average of {column}[ per {by}]", {"function": ["moving average"]}),
+            Phrase("{function}[ by {order}][ per {by}]", {"function": ["row number"]}, _ORDER),
+            Phrase("{function} of {column}[ per {by}]"),
+            Phrase("{function} by {order}[ per {by}]", rows=_ORDER),
+        ),
+        summary_replaces_label=True,
         needs=("function", "column"),
         tags=(
             *("rank", "running sum", "running total", "cumulative", "cumsum", "previous", "next"),

@@ -33,7 +33,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
 )
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import Arrival, Preview
-from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, text_field
+from vgd_kernel.model import Context, Label, Message, NodeSpec, Phrase, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import Browse, hint
@@ -79,6 +79,15 @@ class WriteTable(TableFileNode):
         category="data",
         color=OUTPUT_COLOR,
         icon="export",
+        summary=(
+            # the label of an unnamed node is the path
+            Phrase(
+                "append rows[ to {sheet}][, by {partitionBy}]", {"name": [""], "append": [True]}
+            ),
+            Phrase("write table[ {sheet}][, by {partitionBy}]", {"name": [""]}),
+            Phrase("append to {path}[, sheet {sheet}][, by {partitionBy}]", {"append": [True]}),
+            Phrase("{path}[, sheet {sheet}][, by {partitionBy}]"),
+        ),
         reaches="files, network",
         guarded=True,
         labels=(Label("{path}"),),

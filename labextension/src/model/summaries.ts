@@ -1,0 +1,101 @@
+/**
+ * Builds a node's second line from its fields and its type's phrases. Mirrors
+ * `vgd_kernel/model/catalog/summaries.py`, which documents the rules.
+ */
+
+import { isObject, textOf, type Entry } from './entry.js';
+import { nodeLabel, type LabeledType } from './labels.js';
+
+type Fields = Readonly<Record<string, unknown>>;
+
+export interface Phrase {
+  readonly text: string;
+  /** Name of a field to the values for which the phrase applies. */
+  readonly when: Readonly<Record<string, readonly unknown[]>>;
+  /** Name of a list of rows to the wording of its rows. */
+  readonly rows: Readonly<Record<string, Rows>>;
+}
+
+interface Rows {
+  readonly defaults: Fields;
+  readonly phrases: readonly Phrase[];
+  readonly separator: string;
+}
+
+/** The part of a node type that its two lines are built from. */
+interface SummarizedType extends LabeledType {
+  readonly summary?: readonly Phrase[];
+  readonly summaryReplacesLabel?: boolean;
+}
+
+export interface NodeLines {
+  readonly heading: string;
+  /** Empty if the fields say nothing yet, or only what the heading says. */
+  readonly summary: string;
+}
+
+const MAX_LENGTH = 300;
+const PART = /\[([^\]]*)\]|([^[]+)/g;
+const PLACEHOLDER = /\{(\w+)\}/g;
+
+export function parsePhrases(data: unknown): readonly Phrase[] {
+  if (!Array.isArray(data)) return [];
+  return data.filter(isObject).map(({ text, when, rows }) => ({
+    text: textOf(text),
+    when: isObject(when) ? (when as Phrase['when']) : {},
+    rows: isObject(rows) ? (rows as Phrase['rows']) : {}
+  }));
+}
+
+export function nodeLines(entry: Entry, type: SummarizedType | undefined): NodeLines {
+  const summary = nodeSummary(entry, type);
+  const isNamed = Boolean(textOf(entry['name']) || textOf(entry['label']));
+  const showsType = type?.summaryReplacesLabel && summary !== '' && !isNamed;
+  const heading = showsType ? type.label : nodeLabel(entry, type);
+  return { heading, summary: summary === heading ? '' : summary };
+}
+
+function nodeSummary(entry: Entry, type: SummarizedType | undefined): string {
+  if (!type?.summary?.length) return '';
+  const text = firstPhrase(type.summary, { ...type.defaults, ...entry });
+  const line = text.replace(/\s+/g, ' ').trim();
+  return line.length <= MAX_LENGTH ? line : `${line.slice(0, MAX_LENGTH - 1)}…`;
+}
+
+function firstPhrase(phrases: readonly Phrase[], fields: Fields): string {
+  for (const phrase of phrases) {
+    const conditions = Object.entries(phrase.when);
+    const applies = conditions.every(([name, values]) => values.includes(fields[name] ?? null));
+    const text = applies ? phraseText(phrase, fields) : '';
+    if (text) return text;
+  }
+  return '';
+}
+
+/** A phrase with its fields filled in, or an empty string if it lacks a required one. */
+function phraseText(phrase: Phrase, fields: Fields): string {
+  const valueOf = (name: string): string => fieldText(fields[name], phrase.rows[name]);
+  let text = '';
+  for (const [, optional, required] of phrase.text.matchAll(PART)) {
+    const part = optional ?? required ?? '';
+    const isComplete = [...part.matchAll(PLACEHOLDER)].every(([, name = '']) => valueOf(name));
+    if (isComplete) text += part.replace(PLACEHOLDER, (_, name: string) => valueOf(name));
+    else if (required) return '';
+  }
+  return text;
+}
+
+function fieldText(value: unknown, rows: Rows | undefined): string {
+  if (!Array.isArray(value)) return valueText(value);
+  if (!rows) return value.map(valueText).filter(Boolean).join(', ');
+  return value
+    .filter(isObject)
+    .map(row => firstPhrase(rows.phrases, { ...rows.defaults, ...row }))
+    .filter(Boolean)
+    .join(rows.separator);
+}
+
+function valueText(value: unknown): string {
+  if (typeof value === 'number' || typeof value === 'boolean') return String(value);
+  return typeof value === 'string' ? value : '';
+}
