@@ -109,7 +109,7 @@ def test_actions_change_the_code_and_undo_reverts_both(lab: Lab, page: Page) -> 
     find("node-large").click()
     wait_until(lambda: 'limit, name="large")' in page.evaluate(HIGHLIGHTED), "the highlight")
     code.get_by_text('"sales.csv"').click()
-    expect(editor.locator(".vgd-at-cursor")).to_have_text("sales")
+    expect(editor.locator(".vgd-at-cursor .vgd-node-label")).to_have_text("sales")
     picture(page, "code-highlights")
 
     # 2. A value from Python shows its name, and the user decides what changes.
@@ -300,7 +300,7 @@ def test_two_people_edit_one_cell_from_their_canvases(
         editor.get_by_test_id("form-done").evaluate(click_at, moment)
     expect_everywhere(FLOW.replace('name="sales"', 'name="mine"').replace('"out"', '"theirs"'))
     expect(mine.get_by_test_id("node-out")).to_have_text("theirs")
-    expect(theirs.get_by_test_id("node-sales")).to_have_text("mine")
+    expect(theirs.get_by_test_id("node-sales").locator(".vgd-node-label")).to_have_text("mine")
 
     # 2. Code that has not run is named on both canvases, and stops Run.
     cell = f"{NOTEBOOK}.context.model.sharedModel.cells[0]"
