@@ -1,7 +1,6 @@
 /** The resizable right sidebar, which shows a node's form or one of the panels in `panels/`. */
 
 import { useLayoutEffect, useRef, useState, type CSSProperties, type JSX } from 'react';
-import { NodeCall } from './code/NodeCall.js';
 import { commandOf } from './commands/index.js';
 import type { MenuSection } from './commands/menus.js';
 import { nodeLabel } from '../model/labels.js';
@@ -101,7 +100,6 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
         </button>
       </header>
       {Body ? <Body graph={graph} /> : null}
-      {!panel && editing ? <NodeCall id={editing.id} /> : null}
       {!panel && editing ? <FormStack key={editing.id} entry={editing} /> : null}
       {!panel && !editing ? <p className="vgd-panel-body">This node no longer exists.</p> : null}
     </aside>

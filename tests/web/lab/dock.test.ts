@@ -6,7 +6,7 @@ import { FLOW_MIME } from '../../../labextension/src/lab/output/savedFlow.js';
 
 /** Returns code cells `c0`, `c1` and so on, which show flows with these titles. */
 function cellsShowing(...titles: readonly string[][]): YCodeCell[] {
-  const notebook = new YNotebook();
+  const notebook = YNotebook.create();
   return titles.map((shown, index) => {
     const outputs = shown.map(title => ({
       output_type: 'display_data',
@@ -66,7 +66,7 @@ describe('the sources of all cells are sent with an execution', () => {
   );
 
   it('only to Python', () => {
-    const notebook = new YNotebook();
+    const notebook = YNotebook.create();
     expect(isPython(notebook)).toBe(true);
     notebook.setMetadata('kernelspec', { name: 'ir', display_name: 'R', language: 'R' });
     expect(isPython(notebook)).toBe(false);

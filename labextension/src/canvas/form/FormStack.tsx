@@ -4,6 +4,7 @@ import { useEffect, useMemo, useState, type JSX } from 'react';
 import { configLabel } from '../../model/configs.js';
 import { newConfig } from '../../model/commands.js';
 import { labelOf, type Entry } from '../../model/entry.js';
+import { NodeCall } from '../code/NodeCall.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { Icon } from '../icons.js';
 import { NodeForm } from './NodeForm.js';
@@ -37,6 +38,7 @@ export function FormStack({ entry }: { readonly entry: Entry }): JSX.Element {
     palette.get(item.type)?.config ? configLabel(item, palette.get(item.type)) : labelOf(item);
   return (
     <>
+      <NodeCall id={layers[top]?.entry.id ?? ''} />
       {top > 0 ? (
         <nav className="vgd-form-crumbs" aria-label="Open forms" data-testid="form-crumbs">
           <button type="button" className="vgd-link" data-testid="form-back" onClick={leave}>
