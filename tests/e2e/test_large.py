@@ -29,7 +29,8 @@ def large_flow() -> list[dict[str, object]]:
 @pytest.mark.long("web/canvas/scale.test.ts", "web/canvas/nearby.test.ts")
 def test_a_large_tab_is_seen_moved_and_edited_everywhere(lab: Lab, page: Page) -> None:
     editor = Editor(page, lab, "large.flow.json", large_flow())
-    expect(editor.node("z")).to_be_in_viewport()  # it opens fitted
+    editor.area.get_by_test_id("tool-fit").click()
+    expect(editor.node("z")).to_be_in_viewport()
     use_tool(editor.area, "search")
     editor.area.get_by_test_id("chooser-search").fill('"id":"n84"')
     page.keyboard.press("Enter")

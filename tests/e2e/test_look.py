@@ -66,7 +66,10 @@ def test_the_canvas_is_readable_and_complete_at_any_width(lab: Lab, page: Page) 
     editor = page.get_by_test_id("flow-editor")
     expect(editor.get_by_test_id("node-start")).to_be_visible()
 
-    # 1. A wide flow opens fitted to the view.
+    # 1. A wide flow opens readable at its start, and is fitted to the view on request.
+    wait_until(lambda: scale_of(editor) == pytest.approx(0.8), "a readable view")
+    assert is_in_sight(editor, "start")
+    editor.get_by_test_id("tool-fit").click()
     wait_until(lambda: is_in_sight(editor, "start") and is_in_sight(editor, "end"), "the view")
     assert scale_of(editor) < 0.7
     editor.get_by_test_id("node-step").click()

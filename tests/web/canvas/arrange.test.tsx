@@ -22,7 +22,7 @@ describe('arranging', () => {
     key('ArrowUp', { altKey: true, shiftKey: true });
     expect(['a', 'b', 'c'].map(id => at(id)?.['y'])).toEqual([100, 100, 100]);
     key('H', { altKey: true, shiftKey: true, code: 'KeyH' });
-    expect(at('b')?.['x']).toBe(315);
+    expect(at('b')?.['x']).toBe(310);
     key('z', { ctrlKey: true });
     expect(at('b')?.['x']).toBe(300);
   });

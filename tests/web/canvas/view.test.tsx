@@ -140,7 +140,12 @@ describe('the view', () => {
     const nodes = Array.from({ length: 300 }, (_, index) =>
       at(`n${index}`, 't', 100 + (index % 20) * 120, 100 + Math.floor(index / 20) * 60)
     );
-    showEditor([{ id: 't', type: 'tab' }, ...nodes]);
+    const { run } = showEditor([{ id: 't', type: 'tab' }, ...nodes]);
+    await twoFrames();
+    expect(seen().zoom).toBe(0.8);
+    act(() => {
+      run('fit');
+    });
     await settled();
     expect(seen().zoom).toBeGreaterThan(0.45);
     const pane = document.querySelector('.react-flow__pane');
