@@ -1,11 +1,11 @@
-import { YNotebook, type YCodeCell } from '@jupyter/ydoc';
+import { YNotebook, type ISharedCodeCell } from '@jupyter/ydoc';
 import { describe, expect, it } from 'vitest';
 import { isPython, usesPackage } from '../../../labextension/src/lab/cell/flowUse.js';
 import { findOutput } from '../../../labextension/src/lab/dock/findOutput.js';
 import { FLOW_MIME } from '../../../labextension/src/lab/output/savedFlow.js';
 
 /** Returns code cells `c0`, `c1` and so on, which show flows with these titles. */
-function cellsShowing(...titles: readonly string[][]): YCodeCell[] {
+function cellsShowing(...titles: readonly string[][]): ISharedCodeCell[] {
   const notebook = YNotebook.create();
   return titles.map((shown, index) => {
     const outputs = shown.map(title => ({
@@ -18,7 +18,7 @@ function cellsShowing(...titles: readonly string[][]): YCodeCell[] {
       cell_type: 'code',
       source: '',
       outputs
-    }) as YCodeCell;
+    }) as ISharedCodeCell;
   });
 }
 

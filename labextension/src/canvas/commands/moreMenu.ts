@@ -13,7 +13,7 @@ function submenus(): { id: string; label: string; icon: string; ids: string[] }[
     },
     {
       ...{ id: 'for-view', label: 'View', icon: 'fit' },
-      ids: ['fit', 'minimap', 'snap', 'guides', 'figures', 'heat-map', 'fill-window']
+      ids: ['fit', 'minimap', 'snap', 'guides', 'figures', 'heat-map', 'fill-window', 'dock']
     },
     {
       ...{ id: 'for-pointer', label: 'Pointer tool', icon: 'hand' },

@@ -1,8 +1,9 @@
 /** Writes a canvas edit into a notebook's cells, as one undo step each, or inserts a new cell. */
 
-import type { YCodeCell } from '@jupyter/ydoc';
+import type { YCodeCell, YNotebook } from '@jupyter/ydoc';
 import type { Cell } from '@jupyterlab/cells';
 import type { NotebookPanel } from '@jupyterlab/notebook';
+import type * as Y from 'yjs';
 import { hasDock } from '../dock/docks.js';
 import { highlightText, type TextRange } from './highlights.js';
 import { editorViewOf, revealCode } from './revealCode.js';
@@ -32,6 +33,12 @@ export class Refusal extends Error {
   ) {
     super(message);
   }
+}
+
+/** The shared array of a notebook's cells, whose observers learn of every change in a cell. */
+export function cellArrayOf({ context }: NotebookPanel): Y.Array<unknown> {
+  const { ydoc } = context.model.sharedModel as unknown as Pick<YNotebook, 'ydoc'>;
+  return ydoc.getArray('cells');
 }
 
 export function cellOf({ content }: NotebookPanel, id: string): Cell | undefined {

@@ -3,7 +3,6 @@
  * in its metadata. The kernel's side is `vgd_kernel/notebook/cells/page.py`.
  */
 
-import type { YNotebook } from '@jupyter/ydoc';
 import type { JupyterFrontEnd } from '@jupyterlab/application';
 import { Notification } from '@jupyterlab/apputils';
 import type { NotebookPanel } from '@jupyterlab/notebook';
@@ -14,7 +13,7 @@ import { isObject, sameJson, textOf } from '../../model/entry.js';
 import { reasonOf } from '../../model/reason.js';
 import { runCells } from '../output/notebook.js';
 import { WIDGET_MIME } from '../output/savedFlow.js';
-import { cellOf, writeCells, type CellChange } from './cellWriter.js';
+import { cellArrayOf, cellOf, writeCells, type CellChange } from './cellWriter.js';
 import { objectOf, PAGE } from './messages.js';
 import { editorViewOf } from './revealCode.js';
 
@@ -49,8 +48,8 @@ export class NotebookCode {
   /** Follows the notebook until it is closed. */
   connect(closed: AbortSignal): void {
     const { panel } = this;
-    const { sessionContext, model } = panel.context;
-    const cells = (model.sharedModel as YNotebook).ydoc.getArray('cells');
+    const { sessionContext } = panel.context;
+    const cells = cellArrayOf(panel);
     const onCells: Parameters<typeof cells.observeDeep>[0] = (events, { local }) => {
       const isTyped = events.some(({ path }) => path.at(-1) === 'source');
       if (isTyped || events.some(({ path }) => path.length < 2))

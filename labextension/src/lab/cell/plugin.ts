@@ -5,9 +5,9 @@
 
 import type { JupyterFrontEnd, JupyterFrontEndPlugin } from '@jupyterlab/application';
 import type { DocumentRegistry } from '@jupyterlab/docregistry';
-import type { NotebookPanel } from '@jupyterlab/notebook';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
 import { WRITER_REQUEST, type WriterRequest } from '../../widget/session.js';
+import { isNotebook } from '../output/notebook.js';
 import { saveFilesOf } from '../saving.js';
 import { storeChanges } from './changes.js';
 import { insertCell } from './cellWriter.js';
@@ -24,9 +24,9 @@ export const cellPlugin: JupyterFrontEndPlugin<void> = {
       request.writer = new FlowCode(request, flow => saveFilesOf(app, flow));
     });
     app.docRegistry.addWidgetExtension('Notebook', {
-      createNew: (widget, context) => {
+      createNew: (panel, context) => {
         storeChanges(context);
-        const panel = widget as NotebookPanel;
+        if (!isNotebook(panel)) return;
         const closed = new AbortController();
         new NotebookCode(app, panel).connect(closed.signal);
         panel.node.addEventListener(
@@ -42,7 +42,7 @@ export const cellPlugin: JupyterFrontEndPlugin<void> = {
           },
           { signal: closed.signal }
         );
-        widget.disposed.connect(() => {
+        panel.disposed.connect(() => {
           closed.abort();
         });
       }

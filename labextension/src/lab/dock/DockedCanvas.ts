@@ -5,13 +5,13 @@
  * runs, and is not rendered while the cell is out of view.
  */
 
-import type { YNotebook } from '@jupyter/ydoc';
+import type { ISharedNotebook } from '@jupyter/ydoc';
 import type { NotebookPanel } from '@jupyterlab/notebook';
 import { Panel } from '@lumino/widgets';
 import type * as Y from 'yjs';
 import { NEW_CELL, type NewCellRequest } from '../../canvas/host.js';
 import { newId } from '../../model/entry.js';
-import { cellOf, insertCell } from '../cell/cellWriter.js';
+import { cellArrayOf, cellOf, insertCell } from '../cell/cellWriter.js';
 import { flowIcon } from '../icon.js';
 import { FlowOutput, type Services } from '../output/FlowOutput.js';
 import { runCells, type OutputPlace } from '../output/notebook.js';
@@ -24,7 +24,7 @@ const NOTEBOOK_CLASS = 'vgd-beside-dock';
 
 export class DockedCanvas extends Panel implements Dock {
   widget = '';
-  private readonly model: YNotebook;
+  private readonly model: ISharedNotebook;
   private readonly cells: Y.Array<unknown>;
   private output: FlowOutput | null = null;
   private hasFlow = false;
@@ -44,8 +44,8 @@ export class DockedCanvas extends Panel implements Dock {
     this.node.addEventListener(NEW_CELL, this.onNewCell);
     notebook.addClass(NOTEBOOK_CLASS);
     notebook.disposed.connect(this.dispose, this);
-    this.model = notebook.context.model.sharedModel as YNotebook;
-    this.cells = this.model.ydoc.getArray('cells');
+    this.model = notebook.context.model.sharedModel;
+    this.cells = cellArrayOf(notebook);
     this.cells.observeDeep(this.follow);
     docks.add(this);
     this.display(notShownYet(address.title));

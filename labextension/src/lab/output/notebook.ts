@@ -26,6 +26,10 @@ export function isNotebook(widget: unknown): widget is NotebookPanel {
   return widget instanceof Widget && widget.hasClass('jp-NotebookPanel');
 }
 
+function isCodeCell(cell: Cell | undefined): cell is CodeCell {
+  return cell?.model.type === 'code';
+}
+
 /** The cells of a notebook; null for a console. */
 export function cellsOf(host: OutputHost): Notebook | null {
   return isNotebook(host) ? host.content : null;
@@ -34,8 +38,8 @@ export function cellsOf(host: OutputHost): Notebook | null {
 /** Finds the cell around a rendered output. */
 export function placeOf(host: OutputHost, node: Node): OutputPlace | null {
   const cell = cellsOf(host)?.widgets.find(each => each.node.contains(node));
-  if (cell?.model.type !== 'code') return null;
-  const { widgets } = (cell as CodeCell).outputArea;
+  if (!isCodeCell(cell)) return null;
+  const { widgets } = cell.outputArea;
   return { cell, index: widgets.findIndex(output => output.node.contains(node)) };
 }
 
