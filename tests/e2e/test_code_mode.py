@@ -236,7 +236,7 @@ def test_the_layout_outlives_a_code_change_a_restart_and_reopening(lab: Lab, pag
     editor = open_canvas(page, lab, name, "out")
     find, viewport = editor.get_by_test_id, editor.locator(".react-flow__viewport")
     find("node-out").click()
-    for _ in range(3):
+    for _ in range(8):  # out of its row, where it would make room for the step that is typed
         page.keyboard.press("ArrowDown")
     find("tool-run").click()
     find("node-sales").click()

@@ -83,6 +83,7 @@ function joinTracks(trackOf: Map<Vertex, Track>, segments: readonly Segment[]): 
   const byPriority = segments.toSorted(
     (a, b) => Number(b.isInner) - Number(a.isInner) || a.input - b.input || a.output - b.output
   );
+  const constrained = new Set([...trackOf.values()].filter(({ above }) => above.size > 0));
   for (const { from, to } of byPriority) {
     const left = trackOf.get(from);
     const right = trackOf.get(to);
@@ -91,7 +92,8 @@ function joinTracks(trackOf: Map<Vertex, Track>, segments: readonly Segment[]): 
     left.vertices.push(...right.vertices);
     for (const vertex of right.vertices) trackOf.set(vertex, left);
     for (const upper of right.above) left.above.add(upper);
-    for (const track of trackOf.values()) if (track.above.delete(right)) track.above.add(left);
+    if (constrained.delete(right)) constrained.add(left);
+    for (const track of constrained) if (track.above.delete(right)) track.above.add(left);
   }
 }
 

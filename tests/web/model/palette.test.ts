@@ -177,7 +177,8 @@ describe('the automatic layout', () => {
   });
 
   it('puts a target to the right of its source, without overlap', () => {
-    const places = arrange(ENTRIES.slice(1), () => ({ width: 120, height: 36 }));
+    const sizeOf = () => ({ width: 120, height: 36 });
+    const places = arrangeGroups({ nodes: ENTRIES.slice(1), groups: [], sizeOf });
     const a = places.get('a');
     const b = places.get('b');
     expect((b?.x ?? 0) - (a?.x ?? 0)).toBeGreaterThanOrEqual(120);
