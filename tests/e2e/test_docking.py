@@ -11,7 +11,6 @@ from lab_driver import (
     read_whole,
     restart_kernel,
     set_theme,
-    source_of,
     tidy,
     wait_for_cell,
     write_notebook,
@@ -66,7 +65,7 @@ def test_the_first_tile_starts_with_code_and_canvas(lab: Lab, page: Page) -> Non
     expect(code.get_by_text("report")).to_be_in_viewport()
     user.field("title").fill("Docked")
     user.form.get_by_test_id("form-done").click()
-    assert ".report(" in source_of(page, 0)
+    expect(code).to_contain_text('report("Docked")')
     dock.get_by_test_id("tool-run").click()
     expect(dock.get_by_test_id("run-state")).to_contain_text("Finished")
     [report] = lab.root.glob("docked*.report.html")
@@ -91,6 +90,7 @@ def test_the_first_tile_starts_with_code_and_canvas(lab: Lab, page: Page) -> Non
     set_theme(page, "Light")
 
 
+@pytest.mark.long("web/lab/dock.test.ts")
 def test_one_click_docks_and_the_selection_follows_both_ways(lab: Lab, page: Page) -> None:
     editor = open_canvas(page, lab, write_notebook(lab, "long.ipynb", LONG_CELL), "out")
     dock, code = page.get_by_test_id("dock"), code_cell(page, 0).locator(".jp-InputArea-editor")

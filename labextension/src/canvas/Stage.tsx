@@ -231,7 +231,7 @@ function Empty({ children }: { children: ReactNode }): JSX.Element {
       <div className="vgd-drop-zone" data-testid="drop-zone">
         <strong>This flow is empty</strong>
         <span>Drop a file here, such as a CSV file from the file browser.</span>
-        <span>Or drag a node from the palette, or double-click to add one.</span>
+        <span>Or add a node: double-click, or use the palette.</span>
       </div>
       {children}
     </div>
