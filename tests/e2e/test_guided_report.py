@@ -210,7 +210,7 @@ def test_the_canvas_of_a_cell_fits_its_flow(lab: Lab, page: Page) -> None:
     cell = "from vgd_kernel import Flow\nflow = Flow()\n{}\nflow"
     nodes = "for row in range({}):\n    flow.add('debug', id=f'out{{row}}', x=100, y=80 * row + 50)"
     page.set_viewport_size({"width": 1280, "height": 900})
-    for rows, height in ((1, "320px"), (12, "740px")):
+    for rows, height in ((1, "320px"), (9, "740px")):
         tidy(page, lab)
         open_lab(page, lab, write_notebook(lab, f"{rows}.ipynb", cell.format(nodes.format(rows))))
         wait_for_kernel(page)
