@@ -19,7 +19,7 @@ long.group_rows("station", revenue=col("fare").sum(), name="totals")
 flow"""
 
 CHANGED = "long rides: minutes > 45 (code: minutes > 20)"
-ADDED = 'filter rows: added after long rides before totals (rules = [col("status") == "completed"])'
+ADDED = 'filter rows: added after long rides before totals (rules = col("status") == "completed")'
 
 
 def build(source=SOURCE):

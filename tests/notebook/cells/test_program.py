@@ -274,7 +274,7 @@ def test_an_inserted_step_is_one_call_and_a_deleted_one_disappears(rides):
     rides.draw(insert)
     assert rides.cells["c1"] == RIDES.replace(
         'long.group_rows("station", revenue=col("fare").sum(), name="totals")',
-        '(\n    long.filter_rows(rules=[col("status") == "completed"])\n'
+        '(\n    long.filter_rows(rules=col("status") == "completed")\n'
         '    .group_rows("station", revenue=col("fare").sum(), name="totals")\n)',
     )
     rides.draw(lambda c: c.delete("new"))

@@ -8,6 +8,7 @@ import operator
 import re
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.features.tables.columns import (
@@ -18,6 +19,8 @@ from vgd_kernel.features.tables.columns import (
     expression_of,
     formula_of,
 )
+from vgd_kernel.features.tables.data_names import DATA_NAMES
+from vgd_kernel.features.tables.form_rows import tidy_rows
 from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
 from vgd_kernel.model.builder.parameters import (
@@ -144,7 +147,9 @@ def _read_rules(entry: Fields) -> Any:
 
     rules = [read(rule) for rule in entry["rules"]]
     is_plain = all(isinstance(each, dict) for each in rules)
-    return rows_of(Condition)[2](rules) if is_plain else rules
+    if is_plain:
+        return rows_of(Condition)[2](rules)
+    return rules[0] if len(rules) == 1 else rules
 
 
 _RULES = Parameter(
@@ -269,7 +274,7 @@ _FUNCTION_ARGUMENTS = Parameter(
     "Keyword arguments of the function. They are stored as JSON.", kind="**",
 )  # fmt: skip
 
-SUGAR = {
+_METHODS = {
     "read table": Sugar(example='flow.read_table("sales.csv")'),
     "filter rows": Sugar(
         positional=("expression",),
@@ -369,3 +374,8 @@ SUGAR = {
         parameters=(_ORDER,), example='flow.gather(table, chart).report("Sales", path="sales.html")'
     ),
 }  # fmt: skip
+
+SUGAR = {
+    type: replace(_METHODS.get(type, Sugar()), tidy_rows=tidy_rows, data_name=DATA_NAMES.get(type))
+    for type in _METHODS | DATA_NAMES
+}

@@ -209,6 +209,7 @@ SUGAR = {
         seconds=("timer",),
     ),
     "notebook variable": Sugar(
+        data_name=lambda node, source: f"{node.variable} data",
         parameters=(
             Parameter(
                 "variable", "object", ("variable",), lambda name: {"variable": name},

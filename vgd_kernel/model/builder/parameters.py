@@ -107,6 +107,9 @@ class Sugar:
         finish: Completes the fields, given those that the arguments set, and returns them.
         required_with_name: Fields that a call with ``name`` must set too, each with the reason.
         example: A call, for the help.
+        tidy_rows: Takes a node, a field with rows, and whether the node is new. Returns rows that
+            give the same result with shorter code.
+        data_name: Takes a node and the name of its input. Returns words for a variable.
     """
 
     positional: tuple[str, ...] | None = None
@@ -120,6 +123,8 @@ class Sugar:
     finish: Callable[[dict[str, Any]], dict[str, Any]] | None = None
     required_with_name: Mapping[str, str] = field(default_factory=dict)
     example: str = ""
+    tidy_rows: Callable[[Node, str, bool], list[dict[str, Any]]] | None = None
+    data_name: Callable[[Any, str], str] | None = None
 
 
 def plain(value: Any) -> Any:

@@ -71,12 +71,14 @@ class Signature:
         positional: Names of those that may be passed by position.
         defaults: The fields of a node that is given no argument.
         example: A call, or an empty string.
+        data_name: See `Sugar.data_name`.
         step_names: The names of the `STEP_PARAMETERS` by key; empty if the type has no input.
     """
 
     def __init__(self, cls: type[Node], sugar: Sugar) -> None:
         self.cls, self.example, self._finish = cls, sugar.example, sugar.finish
         self.method = snake_case(cls.spec.label or cls.spec.type)
+        self.data_name, self._tidy_rows = sugar.data_name, sugar.tidy_rows
         self._required_with_name = sugar.required_with_name
         derived: dict[str, Parameter] = {}
         for each in derived_parameters(cls, sugar):
@@ -446,7 +448,7 @@ class Signature:
         for key in (key for key in changed if entry[key] and _is_rows(entry[key])):
             old_rows = built[key] if _is_rows(built.get(key)) else ()
             rows = [row if row in old_rows else _with_plain_numbers(row) for row in entry[key]]
-            entry = entry | {key: rows}
+            entry = self._with_tidy_rows(entry | {key: rows}, key, is_new=is_new)
             entry = self._with_written_rows(entry, key)
         present = self.defaults | entry
         inactive = {
@@ -471,6 +473,16 @@ class Signature:
             fields = {key: meant[key] for key in keys}
             self.cls.parse(entry | fields)
             return self._if_equivalent(entry, fields) or entry
+        return entry
+
+    def _with_tidy_rows(self, entry: Entry, key: str, *, is_new: bool) -> Entry:
+        if self._tidy_rows is None or key not in self.cls.model_fields:
+            return entry
+        with suppress(*_UNREADABLE):
+            node = self.cls.parse(entry)
+            pairs = zip(entry[key], node.to_raw()[key], strict=True)
+            if all(row.keys() <= full.keys() for row, full in pairs):  # unknown keys must stay
+                return entry | {key: self._tidy_rows(node, key, is_new)}
         return entry
 
     def _with_written_rows(self, entry: Entry, key: str) -> Entry:

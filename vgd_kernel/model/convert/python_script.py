@@ -3,6 +3,7 @@
 `run_script` adds the lines that run the flow and show its output.
 """
 
+import builtins
 from collections import Counter
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
@@ -13,6 +14,7 @@ from vgd_kernel.model.builder.calls import Call, OutputRef, call_of
 from vgd_kernel.model.builder.defaults import first_tab, free_id, new_tab
 from vgd_kernel.model.builder.names import methods, snake_case
 from vgd_kernel.model.builder.symbols import call_code, chain_code, is_keyword_argument, literal
+from vgd_kernel.model.builder.variable_names import data_name
 from vgd_kernel.model.document.pins import without_pins
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry, installed
@@ -22,7 +24,7 @@ _LINE = 100
 _LONGEST_CHAIN = 30
 """Python compiles a chain recursively."""
 
-_RESERVED = ("flow", "Flow", "run", "value", "print", "float")
+_RESERVED = ("flow", "Flow", "run", "value", *dir(builtins))
 
 
 def python_script(
@@ -180,7 +182,9 @@ class _Script:
         references = [each for wire in wires for each in wire]
         references += [each for step in self._steps if step.call for each in step.call.references()]
         chains = self._chains(references)
-        variables = _variables([chain[-1].entry for chain in chains], references, imported)
+        needed = {each.id for each in references}
+        ids = [chain[-1].entry["id"] for chain in chains]
+        variables = _variables({id: self._label(id) for id in ids if id in needed}, imported)
         if self._implicit_tab:
             variables[self._implicit_tab] = f"flow[{literal(self._implicit_tab)}]"
         for each in references:
@@ -191,6 +195,12 @@ class _Script:
             *([""] if wires else []),
             *(f"{source!r} >> {target!r}" for source, target in wires),
         ]
+
+    def _label(self, id: str) -> str:
+        """Return the words for an entry's variable."""
+        entry = self._entries[id]
+        name = data_name(id, self._entries, self._registry)
+        return str(name or entry.get("label") or entry["type"])
 
     def _chains(self, references: list[OutputRef]) -> list[list[_Step]]:
         """Join each step to the one before it, if that is its source and has no other use."""
@@ -208,18 +218,15 @@ class _Script:
         return chains
 
 
-def _variables(
-    entries: Iterable[Entry], references: Iterable[OutputRef], imported: Iterable[str]
-) -> dict[str, str]:
-    """Return a variable for each entry that is referred to: its name, label or type."""
-    taken, needed = {*_RESERVED, *imported}, {each.id for each in references}
+def _variables(labels: Mapping[str, str], imported: Iterable[str]) -> dict[str, str]:
+    """Return a variable for each label, by the ID of its entry."""
+    taken = {*_RESERVED, *imported}
     variables = {}
-    for entry in entries:
-        if entry["id"] in needed:
-            stem = snake_case(str(entry.get("name") or entry.get("label") or entry["type"]))
-            names = (f"{stem}_{number}" if number > 1 else stem for number in count(1))
-            variables[entry["id"]] = next(name for name in names if name not in taken)
-            taken.add(variables[entry["id"]])
+    for id, label in labels.items():
+        stem = snake_case(label)
+        names = (f"{stem}_{number}" if number > 1 else stem for number in count(1))
+        variables[id] = next(name for name in names if name not in taken)
+        taken.add(variables[id])
     return variables
 
 

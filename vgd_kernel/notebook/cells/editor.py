@@ -13,6 +13,7 @@ from typing import Any
 
 from vgd_kernel.model.builder.defaults import free_id, new_tab
 from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.builder.variable_names import data_name
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
@@ -310,8 +311,9 @@ class Editor:
         return sum(text.reads[name] for text in (draft or self.draft).texts.values())
 
     def new_variable(self, id: str, besides: Collection[str] = (), *, stem: str = "") -> str:
-        """Return a variable named after a node, which the notebook does not have."""
-        stem = stem or variable_stem(self.label(id))
+        """Return a variable named after a node's data, which the notebook does not have."""
+        if not stem:
+            stem = variable_stem(data_name(id, self.target, self.draft.registry) or self.label(id))
         stored = {name for text in self.draft.texts.values() for s in text.stores for name in s}
 
         def is_free(name: str) -> bool:

@@ -13,7 +13,7 @@ from vgd_kernel.model.builder.calls import OutputRef
 from vgd_kernel.model.builder.decompiler import python_value
 from vgd_kernel.model.builder.defaults import first_tab
 from vgd_kernel.model.builder.signatures import Signature, signature_of
-from vgd_kernel.model.builder.symbols import is_keyword_argument, literal
+from vgd_kernel.model.builder.symbols import Expression, is_keyword_argument, literal
 from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry, strings_in
@@ -386,7 +386,9 @@ class _Node:
         taken = {key for name in written for key in sets(name)}
         if others := [name for name in usual if name not in written and sets(name) & taken]:
             own = arguments_for(editor, entry, others)
-            usual = own if own and own.get("raw") == usual.get("raw") else usual
+            is_as_short = own and own.get("raw") == usual.get("raw")
+            if own and is_as_short and _count_raw_rows(own) <= _count_raw_rows(usual):
+                usual = own
         values = Values(variables.known_values(replay, step))
         for name, (first, *_) in written.items():
             parameter = signature.parameters.get(name)
@@ -400,6 +402,8 @@ class _Node:
                     and parameter.write(value) == {key: value}
                 ):
                     usual[name] = entry[key]
+                elif isinstance(value, list) and isinstance(usual.get(name), Expression):
+                    usual[name] = [usual[name]]
                 elif name not in usual and variables.variables_in(replay, step, first):
                     candidate = usual | {name: parameter.read(entry)}  # a default that it must name
                     if signature.stored(candidate) == signature.stored(usual):
@@ -505,6 +509,12 @@ class _Node:
                         return True
                     edits += [(step.statement.cell, each) for each in own]
         return editor.accept(edited(editor.draft, edits), fixes)
+
+
+def _count_raw_rows(arguments: Mapping[str, Any]) -> int:
+    """Return how many rows are written as dicts instead of expressions."""
+    lists = (value for value in arguments.values() if isinstance(value, list))
+    return sum(isinstance(item, dict) for items in lists for item in items)
 
 
 def _keyword(argument: Argument) -> str:

@@ -61,6 +61,16 @@ class Figure(Item):
     other: Text = Field(default="", title="With column")
     separator: Text = Field(default=", ", title="Separator")
 
+    @property
+    def result_name(self) -> str:
+        """The name of the column in the result."""
+        if self.name.strip():
+            return self.name.strip()
+        if self.function == "count":
+            return "count"
+        suffix = f"p{self.fraction * 100:g}" if self.function == "quantile" else self.function
+        return f"{self.column}_{suffix}"
+
 
 FIGURE_ROWS = Rows(
     Figure,
@@ -139,9 +149,7 @@ def aggregations_of(figures: Sequence[Figure], keys: Sequence[str]) -> dict[str,
             continue
         if function == "correlation" and not figure.other:
             raise FieldError("Choose the second column of the correlation.", field=f"{field}.other")
-        suffix = f"p{figure.fraction * 100:g}" if function == "quantile" else function
-        default = "count" if function == "count" else f"{figure.column}_{suffix}"
-        name = figure.name.strip() or default
+        name = figure.result_name
         if name in result or name in keys:
             raise FieldError(
                 f'Two columns would be named "{name}". Give this aggregation a different name.',

@@ -1,0 +1,170 @@
+"""The code that table forms write is fit to be committed, and computes what the form says."""
+
+import random
+import re
+from functools import partial
+
+import pandas as pd
+import pytest
+from notebook_driver import Notebook
+
+from vgd_kernel import Flow, col
+from vgd_kernel.model import installed
+from vgd_kernel.model.builder.signatures import signature_of
+from vgd_kernel.model.errors import FlowError
+
+HEAD = 'from vgd_kernel import Flow, col\nflow = Flow("x")\n'
+TABLE = pd.DataFrame(
+    {
+        "shop": ["a", "b", "a", None],
+        "price": [4.0, 6.0, 8.0, 5.0],
+        "day": pd.to_datetime(["2024-01-01", "2024-01-02", "2024-01-02", "2024-01-04"]),
+    }
+)
+TYPES = sorted(
+    name
+    for name, cls in installed().classes.items()
+    if cls.__module__.startswith("vgd_kernel.features.tables.") and hasattr(cls, "preview")
+)
+WITH_EXPRESSIONS = ("filter rows", "group rows", "resample", "sort rows", "window")
+TEXTS = {
+    "value": ["", "5", "a", "5.50"], "value2": ["", "7"], "name": ["", "", "n", "mean price"],
+    "expression": ["", "price > 5"], "to": ["", "new"], "number": ["", "2"], "min": ["", "1"],
+}  # fmt: skip
+
+
+@pytest.fixture
+def notebook(monkeypatch, tmp_path):
+    monkeypatch.chdir(tmp_path)
+    return partial(Notebook, monkeypatch)
+
+
+def form_state(cls, model, pick, prefix=""):
+    """Return fields as a form leaves them: also hidden, empty and half-filled ones."""
+    fields = model().model_dump(mode="json", by_alias=True)
+    schema = model.model_json_schema(by_alias=True)["properties"]
+    for name, info in model.model_fields.items():
+        key = info.alias or name
+        widget = cls.spec.form.get(prefix + key, {}).get("widget")
+        item = next(iter(getattr(info.annotation, "__args__", ())), None)
+        if (prefix + key) == "name" or pick.random() < 0.15:
+            continue
+        if hasattr(item, "model_fields"):
+            blank = item().model_dump(mode="json", by_alias=True)
+            rows = [form_state(cls, item, pick, f"{key}.") for _ in range(pick.randint(1, 2))]
+            fields[key] = rows + [blank] * pick.randint(0, 1)
+        elif widget == "column":
+            fields[key] = pick.choice(["", "price", "price", "shop", "day"])
+        elif widget == "columns" and isinstance(fields[key], list):
+            fields[key] = pick.sample(["shop", "day"], pick.randint(0, 1))
+        elif widget == "values":
+            fields[key] = pick.sample(["a", "5"], pick.randint(0, 2))
+        elif "enum" in schema[key]:
+            fields[key] = pick.choice(schema[key]["enum"])
+        elif key in TEXTS and isinstance(fields[key], str):
+            fields[key] = pick.choice(TEXTS[key])
+    return fields
+
+
+def result_of(cls, entry):
+    """Return a step's table; None if the form shows an error, or the node is no step."""
+    node = cls.load(entry)
+    if not hasattr(node, "apply") or entry["type"] in ("pipe", "append tables"):
+        return None
+    try:
+        return node.apply(*[TABLE] * (2 if entry["type"] == "join tables" else 1))[0]
+    except FlowError:
+        return None
+
+
+def has_repeated_names(cls, entry):
+    """Return whether two aggregations have one name, which no keywords can express."""
+    rows = getattr(cls.load(entry), "summaries", [])
+    names = [row.result_name for row in rows if row.column or row.function == "count"]
+    return len(set(names)) < len(names)
+
+
+def check(cls, state, written, code):
+    assert "raw=" not in code, state
+    if state["type"] in WITH_EXPRESSIONS and not has_repeated_names(cls, state):
+        assert not re.search(r"\[\s*\{|, \{\"|col\(\"\"\)", code), (state, code)
+    expected = result_of(cls, state)
+    if expected is not None and "sample" not in str(state) and "share" not in str(state):
+        pd.testing.assert_frame_equal(result_of(cls, written), expected)
+
+
+@pytest.mark.parametrize("type", TYPES)
+def test_every_form_state_gives_clean_code_with_the_same_result(type):
+    cls, pick = installed().classes[type], random.Random(type)
+    signature = signature_of(cls)
+    for _ in range(25):
+        state = {"id": "a", **form_state(cls, cls, pick), "type": type}
+        try:
+            cls.parse(state)
+        except FlowError:
+            continue
+        arguments = signature.arguments(signature.simplified(state, {}))
+        code = ", ".join(piece for _, piece in signature.code(arguments))
+        check(cls, state, signature.stored(arguments) | {"type": type}, code)
+
+
+@pytest.mark.parametrize("type", WITH_EXPRESSIONS)
+def test_a_written_call_stays_clean_through_further_edits(notebook, type):
+    cls, pick = installed().classes[type], random.Random(type)
+    book = notebook(f'{HEAD}flow.read_table("a.csv")')
+    book.draw(lambda canvas: canvas.add(type, "step", after="read-table"))
+    for _ in range(8):
+        canvas = book.canvas()
+        fields = form_state(cls, cls, pick)
+        canvas.set("step", **{key: fields[key] for key in fields if pick.random() < 0.7})
+        state = canvas.entry(canvas.id("step"))
+        book.apply(canvas)
+        check(cls, state, book.fresh().entries()[-1], book.code)
+
+
+def test_default_names_are_written_and_empty_rows_are_not(notebook):
+    book = notebook(f'{HEAD}flow.group_rows("shop", summaries=[{{"function": "count"}}])')
+    rows = [
+        {"function": "mean", "column": "price", "name": "mean_price"},
+        {"function": "count", "column": "price", "name": ""},
+        {"function": "sum", "column": "", "name": ""},
+    ]
+    book.draw(lambda canvas: canvas.set("group-rows", summaries=rows))
+    assert book.code.endswith('("shop", mean_price=col("price").mean(), count=col.count())')
+
+
+def test_a_rule_keeps_its_variable_and_its_list(notebook):
+    book = notebook("n = 5", f'{HEAD}flow.filter_rows(rules=[col("price") > n])')
+    rules = [{"column": "cost", "test": ">", "value": "5"}, {"column": "shop"}, {}]
+    book.draw(lambda canvas: canvas.set("filter-rows", rules=rules))
+    assert book.code.endswith('filter_rows(rules=[col("cost") > n])')
+
+
+def test_variables_are_named_after_the_data_and_hide_no_other_name(notebook):
+    book = notebook("shops = 1", f"{HEAD}flow")
+
+    def join(canvas):
+        right = canvas.add("read table", "shops", path="data/shops.csv")
+        canvas.add("join tables", "join", after="orders", right=right)
+        canvas.connect("shops", "join")
+
+    book.draw(
+        lambda canvas: canvas.add("read table", "orders", path="orders.csv"),
+        join,
+        lambda canvas: canvas.add("sort rows", "sort", after="join", by=[{"column": "price"}]),
+        lambda canvas: canvas.add("plot", "plot", after="sort", yColumns="price"),
+        lambda canvas: canvas.add("report", "report", after="plot"),
+        lambda canvas: canvas.connect("sort", "report"),
+    )
+    variables = set(re.findall(r"^(\w+) = ", book.cells["c1"], re.MULTILINE))
+    assert {"shops_2", "sorted_by_price"} <= variables, book.code
+    assert variables <= {"flow", "orders", "shops_2", "sorted_by_price", "price_chart"}, book.code
+
+
+def test_a_script_names_its_variables_after_the_data():
+    flow = Flow("a")
+    totals = flow.read_table("flights.csv").group_rows("carrier", late=col("delays").mean())
+    totals.plot()
+    totals.join_tables(flow.read_table("list.csv"))
+    variables = re.findall(r"^(\w+) = ", flow.to_python("flow"), re.MULTILINE)
+    assert variables == ["flow", "delays_by_carrier", "list_2"]
