@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
+from vgd_kernel.notebook.earlier_results import take_over
 from vgd_kernel.notebook.widget import FlowWidget
 
 if TYPE_CHECKING:
@@ -31,6 +32,7 @@ class Canvas(CanvasBackend):
         )
         super().__init__(flow, self.widget.post)
         self.questions.add({"palette.reload": self._reload_palette})
+        take_over(self)
         if error := flow.registry.load_error():
             logging.getLogger(__name__).error("%s", error)  # appears above the canvas
 

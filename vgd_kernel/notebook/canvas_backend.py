@@ -29,7 +29,7 @@ from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
 from vgd_kernel.notebook.freshness import Freshness
 from vgd_kernel.notebook.loop import engine_loop
-from vgd_kernel.notebook.node_values import cell_code, data_of, free_name, path_of
+from vgd_kernel.notebook.node_values import cell_code, free_name
 from vgd_kernel.notebook.pinning import pinned_bytes, why_pins_are_ignored
 from vgd_kernel.notebook.updates import Continuation, plan_update
 from vgd_kernel.notebook.variables import after_each_cell, notebook_tables
@@ -254,7 +254,8 @@ class CanvasBackend:
         stale, retention = self.freshness.state()[0], flow.inspection.retention
         if not stale:
             return
-        update = engine_loop().call(plan_update, flow, flow.registry, stale, retention)
+        shown = flow.inspection.shown
+        update = engine_loop().call(plan_update, flow, flow.registry, stale, retention, shown)
         if not update:
             return
         try:
@@ -316,8 +317,9 @@ class CanvasBackend:
         """Return the code of a cell that puts a retained value into a new variable."""
         inspection, names = self.flow.inspection, getattr(notebook_shell(), "user_ns", {})
         message = inspection.data.find(node, ref)
-        data = data_of(inspection.retention, node, path_of(self.flow, node))
-        variable, call = cell_code(self.flow, data, node, message, names)
+        data = inspection.shown.node_data(node)
+        assert data is not None, "the message was found in it"
+        variable, call = cell_code(self.flow, data, node, message, names, self.flow.registry)
         holders = (name for name, value in tuple(names.items()) if value is self.flow)
         holder = next((name for name in holders if not name.startswith("_")), "")
         if not holder:

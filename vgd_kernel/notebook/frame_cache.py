@@ -47,6 +47,12 @@ class FrameCache:
         elif frame.get("kind") in ("kept", "code", "tables", "freshness", "proposal"):
             self._latest[frame["kind"]] = frame
 
+    def results_frame(self, ids: Mapping[str, str]) -> dict[str, Any]:
+        """Return a frame with the statuses and charts of some nodes, under their new IDs."""
+        nodes = {ids[id]: node for id, node in self._nodes.items() if id in ids}
+        charts = [{**chart, "node": ids[id]} for id, chart in self._displays.items() if id in ids]
+        return {"kind": "live", "replay": True, "nodes": nodes, "events": charts}
+
     def frames(self) -> list[dict[str, Any]]:
         """Return the frames that bring a new view up to date."""
         older_charts = [each for each in self._displays.values() if each not in self._events]

@@ -30,6 +30,17 @@ class Freshness:
         self._posted: tuple[list[str], list[str]] = [], []
         self._is_due = False
 
+    @property
+    def ran(self) -> Definitions | None:
+        """The definitions from which the shown results were computed; None before any run."""
+        return self._ran
+
+    def take_over(self, earlier: Freshness, ran: Definitions, ids: Mapping[str, str]) -> None:
+        """Continue from the flow that this one replaces. ``ids`` maps its IDs to the new ones."""
+        self._ran = ran
+        self._store = earlier._store.moved(ids)
+        self.update()
+
     def results(self, *, reuses: bool, is_part: bool) -> RunResults:
         """Return the result cache for the next run. A full run starts with an empty one."""
         ids = list(self._flow.by_id())

@@ -14,9 +14,10 @@ from collections.abc import Container, Sequence
 from typing import Any, Literal
 
 from vgd_kernel.model import FlowDocument, Message
+from vgd_kernel.model.builder.variable_names import data_name
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.registry import entry_name
+from vgd_kernel.model.registry import Registry, entry_name
 from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
@@ -228,7 +229,12 @@ def own_copy(message: RetainedMessage) -> Message:
 
 
 def cell_code(
-    document: FlowDocument, data: NodeData, id: str, message: RetainedMessage, names: Container[str]
+    document: FlowDocument,
+    data: NodeData,
+    id: str,
+    message: RetainedMessage,
+    names: Container[str],
+    registry: Registry,
 ) -> tuple[str, str]:
     """Return a variable name not in ``names``, and the code of a call that returns a message.
 
@@ -251,7 +257,7 @@ def cell_code(
             if "payload" not in message.msg:
                 arguments.append("message=True")
             entry = document.entry(_paths(document).get(id, (id,))[-1])
-            label = f"{entry.get('name') or entry['type']} {side}"
+            label = f"{data_name(entry['id'], document.by_id(), registry) or entry['type']} {side}"
             return free_name(label, names), f"{side}({', '.join(arguments)})"
     raise FlowError("Only inputs and outputs can be put into a variable.")
 

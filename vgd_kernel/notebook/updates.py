@@ -122,9 +122,18 @@ class Update:
 
 
 def plan_update(
-    flow: FlowDocument, registry: Registry, stale: Collection[str], data: DataSource
+    flow: FlowDocument,
+    registry: Registry,
+    stale: Collection[str],
+    data: DataSource,
+    displayed: DataSource,
 ) -> Update | None:
-    """Return the run that updates stale steps, or None if none of them has its input."""
+    """Return the run that updates stale steps, or None if none of them has its input.
+
+    Args:
+        data: The outputs that may be relayed.
+        displayed: All that the canvas shows, including the data of a replaced flow.
+    """
     entries = {entry["id"]: entry for entry in flow if "wires" in entry and not entry.get("d")}
     onward = {id: {target for _, target in wires_of(entry)} for id, entry in entries.items()}
     senders: dict[str, set[str]] = {id: set() for id in entries}
@@ -146,7 +155,7 @@ def plan_update(
         return None
     first = next((id for id in changed if senders[id].isdisjoint(changed)), changed[0])
     # the other steps of the last run take part, so that they keep their status and charts
-    shown = [id for id in runnable if id in stale or data.node_data(id) is not None]
+    shown = [id for id in runnable if id in stale or displayed.node_data(id) is not None]
     running = set(reachable(shown, lambda id: senders[id] if id in pure else ()))
     relayed = {id: outputs[id] for id in running - pure}
 

@@ -12,7 +12,7 @@ import os
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import nullcontext
 from dataclasses import dataclass
 from pathlib import Path
@@ -105,6 +105,16 @@ class ResultStore:
                 results[slot] = result
             while sum(each.size_bytes for each in results.values()) > self.max_bytes:
                 del results[min(results, key=lambda key: results[key].duration_s)]
+
+    def moved(self, ids: Mapping[str, str]) -> ResultStore:
+        """Move the results to a new store, in which their nodes have other IDs."""
+        store = ResultStore(self.max_bytes)
+        with self._lock:
+            results, self._results = self._results, {}
+        for (node, number), result in results.items():
+            if node in ids:
+                store._results[ids[node], number] = result
+        return store
 
     def keep_only(self, is_kept: Callable[[str], bool]) -> None:
         """Drop the results of all other nodes."""

@@ -26,6 +26,7 @@ from vgd_kernel.services.inspection.run_requests import (
     run_questions,
     trace_questions,
 )
+from vgd_kernel.services.inspection.shown_data import ShownData
 from vgd_kernel.services.inspection.value_requests import value_questions
 
 
@@ -38,7 +39,8 @@ class Inspection:
         values: The values that were previewed, including those of earlier runs.
         recordings: The current or last recording.
         retention: The last inputs and outputs of the nodes.
-        data: Answers questions about the retained data.
+        shown: The retained data, or else that of the flow that this one has replaced.
+        data: Answers questions about the shown data.
         steps: The last inputs of workflow steps, for a run that starts in the middle.
         revision: Returns the number of the running revision; 0 outside a deployment.
     """
@@ -52,11 +54,13 @@ class Inspection:
         self.breakpoints = Breakpoints(lambda: self.run, self.values)
         self.recordings = Recordings(lambda: self.run, self.values)
         self.retention = Retention()
-        self.data = DataQuestions(self.retention)
+        self.shown = ShownData(self.retention)
+        self.data = DataQuestions(self.shown)
         self._preparers: list[Callable[[Run], None]] = [
             self.breakpoints.prepare,
             self.recordings.prepare,
             self.retention.prepare,
+            self.shown.prepare,
         ]
         self.questions = Questions(
             run_questions(self.running),
