@@ -34,11 +34,15 @@ export interface ColumnToolProps {
   readonly args: JsonObject;
 }
 
+export type SaveScope = Pick<EditorState, 'host' | 'live' | 'palette' | 'store'>;
+
 export interface Slots {
   /** In the header of each column in the data panel. */
   readonly columnTools: ComponentType<ColumnToolProps>[];
   /** Return values in place of the defaults of a new node, which may be wired to a `source`. */
   readonly initialFields: ((type: string, state: EditorState, source?: string) => JsonObject)[];
+  /** Called when a form has saved a node, with the node as it was before. */
+  readonly afterSave: ((scope: SaveScope, before: Entry) => void)[];
   /** At the end of the toolbar. */
   readonly tools: ComponentType[];
   /** Below the toolbar. */
@@ -67,6 +71,7 @@ export interface Slots {
 export const SLOTS: Slots = {
   columnTools: [],
   initialFields: [],
+  afterSave: [],
   tools: [],
   bars: [],
   overlays: [],

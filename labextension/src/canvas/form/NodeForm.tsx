@@ -100,6 +100,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     else if (changed.length > 0) {
       const fields = Object.fromEntries(changed);
       actions.save(entry.id, fields);
+      for (const notify of SLOTS.afterSave) notify(editor, entry);
       void keepIfRefused(editor, entry, fields).then(isRefused => {
         if (isRefused) setChanges(old => ({ ...fields, ...old })); // a run leaves the form open
       });

@@ -17,6 +17,7 @@ from typing import Any
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
 from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, cleanups
+from vgd_kernel.features.tables.inspection.column_renames import plan_renames
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
@@ -93,7 +94,28 @@ class TablePreviews:
         self._inputs: _Inputs | None = None
 
     def questions(self) -> Mapping[str, Ask]:
-        return {"table.preview": self.preview, "table.files": self.files}
+        return {
+            "table.preview": self.preview,
+            "table.files": self.files,
+            "table.rename": self.rename,
+        }
+
+    async def rename(
+        self, flow: Sequence[Mapping[str, Any]], before: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Return the edits of later steps if a step has renamed columns; see `plan_renames`.
+
+        Args:
+            before: The step's entry before its edit.
+        """
+        service = self._services().__getitem__
+
+        def input_columns(entry: Mapping[str, Any]) -> dict[str, list[str]]:
+            tables = self._answer(flow, entry, "", (), service).get("inputs", {})
+            return {key: [each["name"] for each in tables[key]["columns"]] for key in tables}
+
+        plan = folder_of(service).wrap(plan_renames)
+        return await asyncio.to_thread(plan, flow, before, self._registry(), input_columns)
 
     async def files(self) -> list[str]:
         """Return the paths of the files in and below the flow's folder that may hold tables."""

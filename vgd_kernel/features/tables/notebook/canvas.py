@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the questions ``table.preview`` and ``table.files``."""
+    """Add the questions ``table.preview``, ``table.files`` and ``table.rename``."""
     flow, last = backend.flow, LastMessages()
     flow.inspection.on_prepare(last.prepare)
     tables = TablePreviews(

@@ -7,6 +7,7 @@ import type { FormProps } from '../../../canvas/slots.js';
 import { NO_PREVIEW } from '../model/tables.js';
 import { ColumnMenu } from './ColumnMenu.js';
 import { initialFields } from './initialFields.js';
+import { offerRename } from './offerRename.js';
 import { PreviewPane } from './PreviewPane.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
@@ -35,6 +36,7 @@ const feature: CanvasFeature = {
   slots: {
     columnTools: [ColumnMenu],
     initialFields: [initialFields],
+    afterSave: [offerRename],
     formProviders: [PreviewProvider],
     formFooters: [Preview]
   }
