@@ -25,6 +25,7 @@ from vgd_kernel.features.sql.incoming import (
 )
 from vgd_kernel.features.sql.losses import TEXT
 from vgd_kernel.features.sql.model import (
+    NO_COLUMNS,
     WITH_LOCAL_DATES,
     BulkError,
     Database,
@@ -65,7 +66,6 @@ _LATE_RACE = re.compile(r'(type|relation) ".*" already exists')
 """PostgreSQL says this if the other node commits right after the check of IF NOT EXISTS."""
 
 _UTC = ("UTC", "Etc/UTC", "+00:00")
-_NO_COLUMNS = "The incoming table is empty and has no columns. Send a DataFrame with its columns."
 _DELETES_AGAIN = (
     "DELETE runs for each incoming row, and has removed rows that this message had just written. "
     "To keep them all, move it to an sql node of its own, which runs first."
@@ -468,7 +468,7 @@ class Session:
                 f"table{schema and f', or write {schema}.{table.name} to read the stored one'}."
             )
         if not table.columns:
-            raise SqlError(table.data if isinstance(table.data, str) else _NO_COLUMNS)
+            raise SqlError(table.data if isinstance(table.data, str) else NO_COLUMNS)
         self._driver.load(table)
         return True
 
@@ -484,9 +484,12 @@ class Session:
         target, filled = (
             ".".join(quoted(part, dialect) for part in x.split(".")) for x in (name, name + suffix)
         )
-        if not table.columns:
-            if if_exists != "append":
-                raise SqlError(_NO_COLUMNS)
+        if not table.columns:  # an empty list of rows cannot define a table, so keep the stored one
+            if stored and if_exists == "fail":
+                raise SqlError(f'Table "{name}" already exists. Append to it, or replace it.')
+            if stored and if_exists == "replace":
+                existing = ".".join(quoted(part, dialect) for part in stored.split("."))
+                self._execute(f"DELETE FROM {existing}")  # noqa: S608 - the name is quoted
             return Fetched()
         if if_exists == "replace":
             if hasattr(self._driver, "check_unreferenced"):  # other engines refuse the DROP

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 from itertools import accumulate, pairwise, takewhile
@@ -42,6 +42,11 @@ _AFTER_SOURCES = frozenset(
     {"select", "where", "group", "order", "set", "values", "returning", "window"}
 )
 _AFTER_ITEMS = _AFTER_SOURCES | {",", ")", "from", "union", "intersect", "except", "limit"}
+_BEFORE_STAR = frozenset({"select", "distinct", "all", ","})
+_NAME = re.compile(r"""[^\W\d][\w$]*|["`\[].+""", re.S)
+_CONSTANTS = frozenset(
+    {"true", "false", "null", "current_date", "current_time", "current_timestamp", "current_user"}
+)
 _TRANSACTIONS = frozenset({"begin", "start", "commit", "end", "rollback", "abort"})
 _TRAN = frozenset({"tran", "transaction", "distributed"})
 _ROUTINES = frozenset({"trigger", "function", "procedure", "definer"})
@@ -426,6 +431,19 @@ def calculated_names(sql: str, dialect: str) -> set[str]:
     return names
 
 
+def function_arguments(sql: str, dialect: str) -> Iterator[tuple[str, str]]:
+    """Yield each function, and each of its arguments that is a single name; both in lowercase."""
+    words = _words(sql, dialect)
+    for at, (function, after) in enumerate(pairwise(words)):
+        if after != "(":
+            continue
+        if function == "extract":  # EXTRACT(part FROM name)
+            yield "date_part", unquoted("".join(words[at + 4 : at + 5]))
+        for item in _items(words[at + 2 :]):
+            if len(item) == 1:
+                yield function, unquoted(item[0])
+
+
 def sorted_names(sql: str, dialect: str) -> set[str]:
     """Return the columns of ORDER BY."""
     words = _words(sql, dialect)
@@ -509,6 +527,65 @@ def inserted_names(
             sources[star:] = [*incoming, *takewhile("*".__ne__, sources[star + 1 :])]
         pairs = zip(sources, targets, strict=False)
         yield from ((source, types.get(target, "")) for source, target in pairs)
+
+
+def selects_all(sql: str, dialect: str) -> bool:
+    """Return whether SQL selects columns that it does not name, as ``SELECT *`` does."""
+    words = _words(sql, dialect)
+    has_star = any(pair[1] == "*" and pair[0] in _BEFORE_STAR for pair in pairwise(words))
+    return has_star or ("from" in words and not {"select", "delete", "update"} & {*words})
+
+
+def star_target(sql: str, dialect: str, tables: Mapping[str, Iterable[str]]) -> list[str] | None:
+    """Return the stored columns that ``*`` fills in ``INSERT`` or ``CREATE TABLE … AS``.
+
+    The list is empty if they are unknown. None means that no statement stores a ``*``.
+    """
+    for statement in parse_script(sql, dialect).statements:
+        words = _words(statement.text, dialect)
+        keyword = "table" if statement.verb == "create" else "into"
+        if keyword not in words[:-2] or not selects_all(statement.text, dialect):
+            continue
+        name, *rest = words[words.index(keyword) + 1 :]
+        if name == "if":  # IF NOT EXISTS
+            name, *rest = rest[2:]
+        columns = list(tables.get(unquoted(name), ()))
+        if rest[0] == "(" and _QUERIES.isdisjoint(rest[1:2]):
+            columns = [unquoted("".join(item)) for item in _items(rest[1:])]
+        items = list(_items(rest[rest.index("select") + 1 :])) if "select" in rest else []
+        if ["*"] not in items:
+            return columns
+        star = items.index(["*"])  # the items beside it fill the columns at both ends
+        return columns[star : len(columns) - len(items[star + 1 :])]
+    return None
+
+
+def column_candidates(sql: str, dialect: str, table: str, others: Collection[str]) -> list[str]:
+    """Return every name in SQL that could be a column of a table; keywords are among them.
+
+    Args:
+        others: The lowercase columns of its other sources. They count only if they are qualified
+            with the table's name or alias, or in ``USING``.
+    """
+    tokens = [token for token in tokens_of(sql, dialect) if not _BLANK.match(token)]
+    words = [unquoted(token).lower() for token in tokens]
+    without_as = [word for word in words if word != "as"]
+    qualifiers = {table.lower()}
+    qualifiers.update(after for word, after in pairwise(without_as) if word == table.lower())
+    candidates: dict[str, str] = {}
+    aliases: set[str] = set()
+    is_in_using = False
+    for at, (token, word) in enumerate(zip(tokens, words, strict=True)):
+        before = ["", "", *words[max(at - 2, 0) : at]][-2:]
+        is_in_using = before == ["using", "("] or (is_in_using and word != ")")
+        if not _NAME.fullmatch(token) or words[at + 1 : at + 2] in (["("], ["."]):
+            continue
+        if before[1] in ("as", ")"):
+            aliases.add(word)
+        is_own = is_in_using or (before[1] == "." and before[0] in qualifiers)
+        if is_own or not (word in others or word in aliases or word in _CONSTANTS):
+            candidates.setdefault(word, unquoted(token))
+    return list(candidates.values())
 
 
 def _select_first(words: list[str]) -> list[str]:

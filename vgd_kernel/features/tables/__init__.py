@@ -21,6 +21,7 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `nodes._figure`: charts. `nodes._page`: the HTML of a report. `pdf`: prints it with Chromium.
 - `columns`: ``col``, formulas as Python expressions. `sugar`: the node methods that take them.
 - `publishing`: the service through which nodes write reports and files.
+- `empty_lists`: tables without rows whose columns or types are unknown, also for *sql*.
 - `stray_text`: numbers in text columns, for *sql* and *predict*.
 - `stored_times`: the time format of appends to SQLite, also for *sql*.
 - `exporting`: a table or a chart as a file, for email attachments.
@@ -30,6 +31,7 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     exports=(
+        "empty_lists",
         "exporting",
         "inspection.previews",
         "inspection.upstream",

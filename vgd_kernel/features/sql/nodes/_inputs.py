@@ -8,19 +8,25 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL, is_table
-from vgd_kernel.features.sql.model import Connection, Database
+from vgd_kernel.features.sql.model import Arguments, Connection, Database, Result, SqlError
+from vgd_kernel.features.sql.nodes._empty_tables import incomplete_tables, with_columns
 from vgd_kernel.features.sql.statements import (
     calculated_names,
+    function_arguments,
     inserted_names,
     parse_script,
     ranked_names,
     sorted_names,
+    words_of,
     written_tables,
 )
+from vgd_kernel.features.tables.empty_lists import is_blank, is_from_sql_change, is_named
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.stray_text import (
     clock_text_columns,
@@ -34,6 +40,11 @@ from vgd_kernel.model.runtime.platform_context import platform
 
 MAX_WAITING = 100
 """Maximum number of waiting tables per name."""
+
+_NO_RESULT = (
+    'The incoming table is empty and has no columns, because the "sql" node before returns no '
+    "rows. Wire this node to the node before that one, or read the stored table."
+)
 
 INSERTS = re.compile(r"(?i)insert|\breplace\s+into\b")
 _DTYPES = ((NUMERIC, "float64"), (TEMPORAL, "datetime64[us]"), (re.compile("BOOL"), "boolean"))
@@ -173,19 +184,104 @@ async def typed_payload(
 
     payload = table_payload(msg)
     if database.table:
+        is_empty_list = is_blank(payload) or is_named(payload)
+        if database.if_exists != "append" and is_empty_list and is_from_sql_change(ctx, msg):
+            raise SqlError(_NO_RESULT)
         untyped = _untyped_columns(payload)
-        if database.if_exists == "append" and _is_untyped_query(msg, payload, untyped):
+        is_untyped = is_named(payload) or _is_untyped_query(msg, payload, untyped)
+        if database.if_exists == "append" and is_untyped:
             return []  # the first rows will create the table, with their types
         if database.if_exists == "append" or (untyped and not len(payload)):
             await _warn_of_untyped(ctx, payload, untyped, database, connection)
     elif payload is not msg.get("payload"):
         is_queried = "payload" in parse_script(sql, database.dialect).sources
         payload = payload if is_queried else msg["payload"]
+    if not database.table and incomplete_tables(payload, sql, database.dialect):
+        if is_blank(payload) and is_from_sql_change(ctx, msg):
+            raise SqlError(_NO_RESULT)
+        payload = with_columns(payload, sql, database.dialect, await stored_types(connection))
     if _is_frame(payload) and database.dialect == "postgresql" and INSERTS.search(sql):
         payload = await _as_inserted(payload, sql, database.dialect, connection)
     if isinstance(payload, dict) and any(map(_is_frame, payload.values())):
         return {name: await typed(value) for name, value in payload.items()}
     return await typed(payload) if _is_frame(payload) else payload
+
+
+async def run_script(
+    connection: Connection,
+    database: Database,
+    sql: str,
+    values: Sequence[Arguments],
+    ids: Sequence[str],
+) -> list[Result]:
+    """Like `Connection.run`, but retry with types for the untyped columns of empty tables.
+
+    DuckDB and PostgreSQL refuse to calculate with text, or to compare it with a number or a date.
+    Both have rolled the first attempt back.
+    """
+    try:
+        return await connection.run(sql, values, ids)
+    except SqlError as error:
+        is_strict = database.dialect in ("duckdb", "postgresql") and not database.table
+        tables = (table for each in values for table in _tables_in(each.payload))
+        if error.code != "sql" or not is_strict or not any(map(_columns_to_type, tables)):
+            raise
+    dtypes = await _needed_dtypes(sql, database.dialect, connection)
+
+    def typed(table: Any) -> Any:
+        names = {name: str(name).lower() for name in _columns_to_type(table)}
+        changes = {name: dtypes[lower] for name, lower in names.items() if lower in dtypes}
+        return table.astype(changes) if changes else table
+
+    retried = []
+    for each in values:
+        if isinstance(each.payload, dict):
+            payload = {name: typed(table) for name, table in each.payload.items()}
+        else:
+            payload = typed(each.payload)
+        retried.append(replace(each, payload=payload))
+    return await connection.run(sql, retried, ids)
+
+
+def _tables_in(payload: Any) -> Iterable[Any]:
+    return payload.values() if isinstance(payload, dict) else [payload]
+
+
+def _columns_to_type(table: Any) -> list[Any]:
+    return _untyped_columns(table) if _is_frame(table) and not len(table) else []
+
+
+async def _needed_dtypes(sql: str, dialect: str, connection: Connection) -> dict[str, str]:
+    """Return the pandas type that suits each lowercase name, judged by its use in the SQL."""
+    dtypes: dict[str, str] = {}
+    if dialect == "duckdb":  # an object column has the type NULL, which compares with any other
+        dtypes = dict.fromkeys(ranked_names(sql, dialect), "object")
+    dtypes |= dict.fromkeys(calculated_names(sql, dialect), "float64")
+    tables = await stored_types(connection)
+    for word in words_of(sql, dialect):
+        for name, type in tables.get(word, {}).items():
+            matches = (dtype for pattern, dtype in _DTYPES if pattern.match(type.upper()))
+            if "[" not in type and (dtype := next(matches, "")):
+                dtypes[name] = dtype
+    date_functions = await asyncio.to_thread(_date_functions) if dialect == "duckdb" else ()
+    for function, name in function_arguments(sql, dialect):
+        if function in date_functions:
+            dtypes[name] = "datetime64[us]"
+    return dtypes
+
+
+@cache
+def _date_functions() -> frozenset[str]:
+    """Return DuckDB's functions that take a timestamp, but no number."""
+    import duckdb
+
+    query = """
+        SELECT function_name FROM duckdb_functions() GROUP BY function_name
+        HAVING bool_or('TIMESTAMP' IN parameter_types) AND NOT bool_or('DOUBLE' IN parameter_types)
+            AND NOT bool_or('ANY' IN parameter_types)
+    """
+    with duckdb.connect() as database:
+        return frozenset(name for (name,) in database.sql(query).fetchall())
 
 
 def _clock_warnings(frame: Any, sql: str, dialect: str) -> list[str]:

@@ -39,14 +39,17 @@ from vgd_kernel.features.sql.model import (
 )
 from vgd_kernel.features.sql.nodes._attempts import Attempts
 from vgd_kernel.features.sql.nodes._comparisons import dropped_rows, mismatches, suspects
+from vgd_kernel.features.sql.nodes._empty_tables import as_blank, has_unknown_columns
 from vgd_kernel.features.sql.nodes._inputs import (
     InputTables,
+    run_script,
     sampled_tables,
     stored_types,
     typed_payload,
 )
 from vgd_kernel.features.sql.results import NOTICES, RETURNED_AS
 from vgd_kernel.features.sql.statements import Script, parse_script
+from vgd_kernel.features.tables.empty_lists import UNKNOWN_COLUMNS
 from vgd_kernel.model import (
     Context,
     Label,
@@ -530,7 +533,7 @@ def handler(node: Sql, ctx: Context) -> Receive:
             contents = await attempts.digests(values) if needs_content else repeat("")
             ids = list(map(ids_of.next, msgs, contents)) if node.exactly_once else []
             ids = await attempts.before(connection, values, ids)
-        results = await connection.run(sql, values, ids)
+        results = await run_script(connection, database, sql, values, ids)
         attempts.after(ids, results)
         if any(each.is_repeat for each in results) and ids_of.may_get_copies:
             results[0] = replace(results[0], warnings=[*results[0].warnings, _COPY_SKIPPED])
@@ -601,16 +604,20 @@ def handler(node: Sql, ctx: Context) -> Receive:
             msg.pop(SENDER, None)
         is_alone = node.transaction == "message"
         result = (await transact([msg]))[0] if is_alone else await batches.join(msg)
+        if is_blank := has_unknown_columns(result.columns):
+            result = as_blank(result)
         warnings = [*result.warnings, *_local_times(result.rows, json_writer())]
         for warning in (each for each in warnings if each not in warned):
             warned.add(warning)
             ctx.log(warning, level="info" if warning.startswith(NOTICES) else "warn")
-        is_load = not result.columns and (node.table or is_table(msg.get("payload")))
+        is_load = not (result.columns or is_blank) and (node.table or is_table(msg.get("payload")))
         if is_load and result.changed != shown:  # its output has no rows to count
             shown = result.changed
             ctx.status("green", "dot", f"{shown:,} row{'s' * (shown != 1)} written")
         msg["payload"] = result.rows
         msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
+        if is_blank:
+            msg["sql"][UNKNOWN_COLUMNS] = True
         if node.exactly_once:
             msg["sql"]["repeat"] = result.is_repeat
         return msg

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.tables.empty_lists import lacks_columns
 from vgd_kernel.features.tables.nodes._columns import looks_like_numbers, numbers
 from vgd_kernel.features.tables.nodes._figure import (
     WEIGHT,
@@ -16,12 +17,20 @@ from vgd_kernel.features.tables.nodes._figure import (
     complete_for_rows,
     completed,
     draw,
+    empty_figure,
 )
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._integers import LARGEST, magnitude
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
+from vgd_kernel.features.tables.nodes._table import (
+    MissingColumnError,
+    PandasCode,
+    Table,
+    kind_of,
+    literal,
+)
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.values.table_values import native_rows
 
 if TYPE_CHECKING:
@@ -64,6 +73,23 @@ def figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     Raises:
         ExpressionError: It is no table, or the chart does not suit it.
     """
+    try:
+        return _figure_of(value, chart)
+    except ExpressionError as error:
+        if not _is_due_to_no_rows(error, value):
+            raise
+    return empty_figure(chart), 0
+
+
+def _is_due_to_no_rows(error: ExpressionError, value: Any) -> bool:
+    """Return whether a chart fails only because its table lacks the columns or types of rows."""
+    if lacks_columns(value):
+        return True
+    is_empty = hasattr(value, "itertuples") and not len(value)
+    return is_empty and not isinstance(error, MissingColumnError)
+
+
+def _figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     rows = plain_rows(value)
     if rows is not None and not (chart.summary or chart.kind in ("auto", "heatmap", "map")):
         resolved = complete_for_rows(chart, rows)
@@ -302,7 +328,12 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
 
 def guesses_of(value: Any, chart: Chart) -> dict[str, str]:
     """Return the inferred values of a chart's empty fields."""
-    resolved = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
+    try:
+        resolved = _prepared(_with_numbers(to_frame(value), chart)[0], chart)[1]
+    except ExpressionError as error:
+        if not _is_due_to_no_rows(error, value):
+            raise
+        return {}
     fields = ("summary", "value", "latitude", "longitude", "region")
     guesses = {field: getattr(resolved, field) for field in fields}
     guesses["xColumn"] = "" if chart.x or chart.kind == "histogram" else resolved.x

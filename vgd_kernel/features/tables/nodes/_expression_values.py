@@ -15,7 +15,7 @@ from vgd_kernel.features.tables.nodes import _columns
 from vgd_kernel.features.tables.nodes._expression_parser import Span, wrong
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
+from vgd_kernel.features.tables.nodes._table import Kind, MissingColumnError, Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 
@@ -148,7 +148,10 @@ class Scope:
 
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Add the position in the expression to an error about a column."""
-        return self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
+        placed = self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
+        if isinstance(error, MissingColumnError):
+            return MissingColumnError(str(placed), field=placed.field, span=placed.span)
+        return placed
 
     def column(self, name: str, span: Span | None) -> Value:
         """Return a column.
@@ -531,6 +534,8 @@ class Scope:
         elif kind == "text":
             code = _columns.texts(table, name)
             self.may_be_na |= code != value.code
+        elif value.kind == "text" and not len(table.frame):  # as a header without rows is read
+            code += '.astype("bool")'
         elif value.kind not in ("boolean", "unknown"):
             raise self._type_error(kind, value)
         elif dtype.name != "bool":

@@ -184,6 +184,11 @@ def draw(rows: Sequence[Row], chart: Chart) -> Json:
     return {"data": data, "layout": layout}
 
 
+def empty_figure(chart: Chart) -> Json:
+    """Return a figure that has only the chart's title."""
+    return {"data": [], "layout": {"title": {"text": as_text(chart.title)}}}
+
+
 def _grouped(rows: Sequence[Row], column: str, limit: int, field: str) -> dict[Any, list[Row]]:
     groups: dict[Any, list[Row]] = {}
     for row in rows:

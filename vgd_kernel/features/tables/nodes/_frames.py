@@ -9,6 +9,7 @@ import datetime
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, cast
 
+from vgd_kernel.features.tables.empty_lists import lacks_columns, named_table
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.model.errors import ExpressionError
@@ -76,11 +77,6 @@ def table_payload(msg: Mapping[str, Any]) -> Any:
 
         return pd.DataFrame(columns=msg["sql"]["columns"])
     return value
-
-
-def is_blank(frame: pd.DataFrame | None) -> bool:
-    """Return whether a table has neither rows nor columns, as one made of an empty list."""
-    return frame is not None and frame.shape == (0, 0)
 
 
 def to_frame(value: Any) -> pd.DataFrame:
@@ -168,6 +164,10 @@ def shape_frame(
     import pandas as pd
 
     required = [*columns, *types, *([index] if index else [])]
+    if lacks_columns(frame) and not set(required) <= set(frame.columns):
+        if not columns:
+            return frame
+        frame = named_table(required)
     missing = [name for name in required if name not in frame.columns]
     if missing:
         available = ", ".join(str(name) for name in frame.columns)

@@ -6,13 +6,16 @@ import asyncio
 import time
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.tables.nodes._frames import is_blank, table_payload, to_frame
+from vgd_kernel.features.tables.empty_lists import as_partial, is_named, lacks_columns, note_origin
+from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
 from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.model import Context, Message, Receive
+from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.python.table_functions import TableCall, checked_table
+from vgd_kernel.model.security.confinement import SandboxError
 
 if TYPE_CHECKING:
     import pandas as pd
@@ -47,11 +50,19 @@ async def apply_function(call: TableCall, msg: Any) -> pd.DataFrame:
         ExpressionError: The payload or the result is not a table.
     """
     table = await asyncio.to_thread(_private_table, msg)
-    if is_blank(table):
+    if lacks_columns(table):
         return table  # the function would fail on the first column that it names
     notes = dict(table.attrs)
-    result = checked_table(await call(table))  # a sandbox's own check cannot be trusted
-    return await asyncio.to_thread(_with_declared_types, result, notes)
+    untyped = table.copy() if is_named(table) else None
+    try:
+        result = checked_table(await call(table))  # a sandbox's own check cannot be trusted
+    except Exception as error:
+        if untyped is None or isinstance(error, SandboxError | ExpressionError):
+            raise
+        return as_partial(untyped)  # its columns have no types, which `.dt` and `.str` need
+    result = await asyncio.to_thread(_with_declared_types, result, notes)
+    note_origin(result, [untyped])
+    return result
 
 
 def _private_table(msg: Message) -> pd.DataFrame:

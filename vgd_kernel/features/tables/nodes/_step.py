@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 
 from pydantic import BeforeValidator
 
+from vgd_kernel.features.tables.empty_lists import blank_table, is_blank, is_partial, note_origin
 from vgd_kernel.features.tables.nodes._columns import formats_differ
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
 from vgd_kernel.features.tables.nodes._file_rows import (
@@ -33,7 +34,14 @@ from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._planning import planner_of
-from vgd_kernel.features.tables.nodes._table import TABLE_COLOR, PandasCode, Table, counted, literal
+from vgd_kernel.features.tables.nodes._table import (
+    TABLE_COLOR,
+    MissingColumnError,
+    PandasCode,
+    Table,
+    counted,
+    literal,
+)
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
@@ -167,7 +175,7 @@ class TableStep(Node):
         self, table: Table, others: Sequence[Table], result: str
     ) -> Iterator[tuple[Table, str, str]]:
         """Yield (input table, result variable, code) for each assignment of the step."""
-        if table.frame is not None and table.frame.shape == (0, 0) and not others:
+        if is_blank(table.frame) and not others:
             return  # an empty list of rows has no columns to miss
         for each, name in (*((other, f"{other}_flat") for other in others), (table, result)):
             if (code := _plain(each)) != each.name:
@@ -191,10 +199,17 @@ class TableStep(Node):
     def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
         """Like `apply`, but also return the code that ran."""
         tables = [Table(f"table{at}", to_table(value)) for at, value in enumerate(values)]
-        code = self.statements(tables, tables[0].name)
+        inputs = [each.frame for each in tables]
+        try:
+            code = self.statements(tables, tables[0].name)
+        except MissingColumnError:
+            if not any(map(is_partial, inputs)):
+                raise
+            return self._apply([blank_table() if is_partial(each) else each for each in inputs])
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
         functions()["with_string_types"](frame, [each.frame for each in tables])
+        note_origin(frame, inputs)
         text = "\n".join(code.lines)
         functions()["note_zeros"](frame, _zero_notes(tables, frame, text))
         for old, unit in functions()["notations"](tables[0].frame).items():

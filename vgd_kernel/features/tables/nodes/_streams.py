@@ -19,13 +19,20 @@ from typing import TYPE_CHECKING, Any, Self
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.empty_lists import lacks_columns
 from vgd_kernel.features.tables.nodes._backtest import CYCLES_S
 from vgd_kernel.features.tables.nodes._columns import warn_of_unclear_separator
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._series import LARGEST, MIN_VALUES, Series
 from vgd_kernel.features.tables.nodes._step import add_warnings
-from vgd_kernel.features.tables.nodes._table import Table, counted, kind_of, quoted
+from vgd_kernel.features.tables.nodes._table import (
+    MissingColumnError,
+    Table,
+    counted,
+    kind_of,
+    quoted,
+)
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError, MessageError
@@ -254,7 +261,13 @@ class StreamNode(Node):
         async def work(msg: Message) -> list[Message | None]:
             frame = to_frame(read_value(msg))
             key = self.key_column or (self.key if self.key in frame.columns else "")
-            table = SeriesTable(frame, self.column, self.time_column or self.time, key)
+            try:
+                table = SeriesTable(frame, self.column, self.time_column or self.time, key)
+            except FieldError as error:
+                is_misspelled = isinstance(error, MissingColumnError) and not lacks_columns(frame)
+                if len(frame) or is_misspelled:
+                    raise
+                return [msg | {"payload": frame}, None]  # without rows, its types may be unknown
             try:
                 msg["payload"], alarms = await handle_table(ctx, table)
             finally:

@@ -214,6 +214,10 @@ def kind_of(column: pd.Series[Any]) -> Kind:
     return kinds.get(column.dtype.kind, "other")
 
 
+class MissingColumnError(FieldError):
+    """A field names a column that the table does not have."""
+
+
 def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
     """Return the error for a column that is not there, with the names that are close to it."""
     names = [str(column) for column in columns]
@@ -227,7 +231,8 @@ def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:
         action = "Did you mean " + " or ".join(f'"{folded[key]}"' for key in near) + "?"
     if isinstance(getattr(sys.modules.get("__main__"), name, None), int | float | str | list):
         action += f" {name} is a Python variable: to use its value, write it in the Python code."
-    return FieldError(f'The table has no column "{name}". {expected}. {action}', field=field)
+    text = f'The table has no column "{name}". {expected}. {action}'
+    return MissingColumnError(text, field=field)
 
 
 _CODE_NAME = re.compile(

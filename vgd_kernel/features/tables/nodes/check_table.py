@@ -8,6 +8,7 @@ from typing import Any, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.empty_lists import is_blank, lacks_columns
 from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
@@ -140,7 +141,8 @@ class CheckTable(TableStep):
     selected columns, and every occurrence of a duplicate fails.
 
     When the node fails, so does its job, and the run history shows the first bad rows. A wrong row
-    count or wrong columns always fail the node.
+    count or wrong columns always fail the node. An empty list of rows has no columns to check, so
+    it can fail only the row count.
 
     **Input**: a table in `payload`. **Outputs**: (1) the message with the valid rows. (2) If bad
     rows are routed, the message with those rows and a `problem` column; the table may be empty.
@@ -176,14 +178,15 @@ class CheckTable(TableStep):
         self, table: Table, others: Sequence[Table], result: str
     ) -> Iterator[tuple[Table, str, str]]:
         """Check an empty list of rows too, which other steps pass on."""
-        if table.frame is not None and table.frame.shape == (0, 0):
+        if is_blank(table.frame):
             yield from ((table, result, code) for code in self._table_checks(table))
         yield from super()._assignments(table, others, result)
 
     def _table_checks(self, table: Table) -> Iterator[str]:
         for at, rule in enumerate(self.rules):
             rule.require_complete(f"rules.{at}")
-            if rule.test in _OF_TABLE:
+            can_be_checked = rule.test == "row count" or not lacks_columns(table.frame)
+            if rule.test in _OF_TABLE and can_be_checked:
                 yield rule.of_table(table, f"rules.{at}")
 
     def write(self, table: Table) -> Iterator[str]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.nodes._columns import (
     MAY_BE_TIME,
     dates,
@@ -363,7 +364,7 @@ def key_columns(left: Table, right: Table, pairs: Sequence[tuple[str, str]]) -> 
 
 def _is_empty_input(table: Table) -> bool:
     """Return whether a table arrived as an empty list of rows, and so has no columns."""
-    return table.frame is not None and table.frame.shape == (0, 0)
+    return is_blank(table.frame)
 
 
 def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables) -> Iterator[str]:

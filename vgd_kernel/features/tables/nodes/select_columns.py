@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-from typing import Literal
+from collections.abc import Iterator, Sequence
+from typing import Any, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.empty_lists import is_blank, named_table
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
@@ -30,7 +31,7 @@ class SelectColumns(TableStep):
 
     **Input**: a table in `payload`. **Output**: the message with the new table. A missing column
     raises an error that suggests similar names, or only a warning if the column was going to be
-    removed.
+    removed. An empty list of rows becomes an empty table with the columns to keep.
     """
 
     spec = step_spec(
@@ -96,6 +97,13 @@ class SelectColumns(TableStep):
                     )
         if names:
             yield f"{table}.rename(columns={literal(names)})"
+
+    def _apply(self, values: Sequence[Any]) -> tuple[Any, list[str], str]:
+        """Give an empty list of rows the columns to keep, which it would have on another day."""
+        if self.action == "keep" and self.columns and is_blank(values[0]):
+            renamed = (rename.column for rename in self.renames if rename.column)
+            values = [named_table([*self.columns, *renamed])]
+        return super()._apply(values)
 
     def _chosen(self, table: Table) -> str:
         if self.action != "drop":

@@ -7,10 +7,16 @@ import time
 from collections.abc import Iterable, Sequence
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, ClassVar, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.empty_lists import (
+    has_no_sql_result,
+    is_blank,
+    is_from_sql_change,
+    is_named,
+)
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
 from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumbering
@@ -202,6 +208,24 @@ class WriteTable(TableFileNode):
             return ""  # a node that was just dropped must not replace the data
         return with_date(name_of(self.path, msg), ctx)
 
+    def _for_empty_list(self, frame: Any, name: str, *, is_miswired: bool) -> Any:
+        """Return the table to write for an empty list of rows, or None to leave the file as it is.
+
+        Raises:
+            TableError: It would remove stored rows, although it only reports a change by SQL.
+        """
+        format = self.file_style().of(name).format
+        if is_miswired and (format == "sqlite" or self.partition_by):
+            raise TableError(
+                f"Could not write {Path(name).name}: the incoming table is empty and has no "
+                'columns. Wire "write table" to the node before the "sql" node.'
+            )
+        if self.keep_partitions or (self.append and (self.partition_by or format == "sqlite")):
+            return None  # the first rows will decide the stored types
+        if self.append and is_blank(frame) and format in ("csv", "excel"):
+            return None  # the first rows will bring the header
+        return frame
+
     def start(self, ctx: Context) -> Receive:
         """Write one table at a time, in a thread."""
         locate = locator(ctx, "write")
@@ -217,6 +241,10 @@ class WriteTable(TableFileNode):
             if not name:
                 raise TableError("No file name is set. Enter one in the form, or set msg.filename.")
             frame = as_stored(to_table(table_payload(msg)))
+            if is_blank(frame) or is_named(frame):
+                frame = self._for_empty_list(frame, name, is_miswired=is_from_sql_change(ctx, msg))
+                if frame is None:
+                    return 0, []
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
             notes.update(
                 change_notes(frame, self.file_style().of(name).format, is_query="sql" in msg)
@@ -244,7 +272,7 @@ class WriteTable(TableFileNode):
             for note in sorted(notes - reported):
                 reported.add(note)
                 ctx.log(note, level="info")
-            if not rows and isinstance(sql := msg.get("sql"), dict) and sql.get("columns") == []:
+            if not rows and has_no_sql_result(msg):
                 ctx.log(_NO_RESULT, level="warn")
             text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
             if warnings is None:

@@ -14,6 +14,7 @@ import pandas as pd
 import pyarrow as pa
 from pandas.io.common import get_handle  # type: ignore[import-not-found]  # not in the stubs
 
+from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.nodes._columns import declared_order, order_warnings, unclear_date
 from vgd_kernel.features.tables.nodes._formats.dates import align_zones, wall_clock
 from vgd_kernel.features.tables.nodes._formats.options import Options, Rule, listed, quoted
@@ -128,6 +129,9 @@ def _family(kind: Any) -> tuple[str, bool]:
 
 def _append_arrow(frame: pd.DataFrame, before: pd.DataFrame, path: Path, format: str) -> list[str]:
     """Add rows in the types of the file, where no value changes; warn of the rest."""
+    if is_blank(before) or is_blank(frame):  # an empty list of rows has no columns to match
+        write_arrow(frame if is_blank(before) else before, path, format)
+        return []
     frame = in_order_of(frame, list(before.columns)).set_axis(before.columns, axis=1)
     schema, warnings = to_arrow(before).schema, []
     for name, cells, kind in zip(before, to_arrow(frame).columns, schema.types, strict=True):

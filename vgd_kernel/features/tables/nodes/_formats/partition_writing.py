@@ -16,6 +16,7 @@ from urllib.parse import unquote
 import pandas as pd
 import pyarrow as pa
 
+from vgd_kernel.features.tables.empty_lists import blank_table, lacks_columns
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._columns import declared_order
 from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
@@ -215,6 +216,9 @@ def _partitions(
     parts = (pair for path in others for pair in zip(keys, path.parts, strict=False))
     dated = {key for key, part in parts if re.search(r"=\d{4}-\d\d-\d\d$", part)}
     for frame in map(plain, batches):
+        if lacks_columns(frame) and not set(keys) < set(frame.columns):
+            yield Path(*(folder_name(key, None) for key in keys)), blank_table()
+            continue
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: _key_kind(frame[key]) for key in keys if frame[key].count()}
         empty_keys = [key for key in keys if key not in (*kinds, *typed)]

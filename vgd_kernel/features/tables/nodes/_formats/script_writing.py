@@ -176,8 +176,11 @@ def write_rows(
     """Fill a table in one transaction, unlike ``to_sql``, and return warnings."""
     declared = held_columns(frame := plain(frame))
     frame, sheet = as_objects(frame), table
-    if frame.columns.empty:
-        raise ValueError("the incoming table is empty and has no columns")
+    if frame.columns.empty:  # an empty list of rows cannot define a table, so keep the stored one
+        table = sql_name(table_for(sheet, database))
+        if not appends and database.execute(f"PRAGMA table_info({table})").fetchall():
+            database.execute(f"DELETE FROM {table}")  # noqa: S608 - the name is quoted
+        return []
     if len({name.encode().lower() for name in frame.columns}) < frame.shape[1]:
         raise ValueError("two columns have the same name, apart from case. Rename one of them")
     kinds = {"i": "INTEGER", "u": "INTEGER", "b": "BOOLEAN", "f": "REAL", "M": "TIMESTAMP"}
