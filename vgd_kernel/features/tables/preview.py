@@ -92,6 +92,10 @@ class FieldError(ExpressionError):
         self.span = span
 
 
+class NeedsRunError(ExpressionError):
+    """Only a run can compute a node's result. Its form shows the message as a note."""
+
+
 @runtime_checkable
 class Previews(Protocol):
     """A node type that can compute a preview without a run.

@@ -162,3 +162,37 @@ def test_a_form_names_a_row_by_its_line_in_the_file(flow, tmp_path):
     flow["node"] >> flow.add("group rows", id="sum", summaries=[{"column": "price"}])
     for _ in range(2):  # the second time, the file is not read again
         assert '"4O" in row 5 is not a number' in flow.form("sum", visit="first")["notes"][0]
+
+
+TWICE = "def handle(df, factor):\n    return df.assign(more=df['price'] * factor * env('n', 1))"
+
+
+def column_names(table):
+    return [column["name"] for column in table["columns"]]
+
+
+@pytest.mark.integration
+def test_pipe_is_previewed_before_any_run_and_later_steps_get_its_columns(flow):
+    flow["tab"].configure(parameters={"n": 10})
+    piped = flow["sales"].pipe(TWICE, factor=2)
+    assert flow.form(piped.id)["result"]["head"][0] == ["North", "1.5", "2025-01-13", "30"]
+    assert column_names(flow.form(piped.sort_rows().id)["inputs"][""])[-1] == "more"
+    problem = flow.form(piped.id, code=TWICE.replace("price", "cost"))["problem"]
+    assert (problem["field"], problem["text"]) == ("code", "KeyError: 'cost' (line 2)")
+
+
+@pytest.mark.integration
+def test_the_preview_of_pipe_has_no_side_effects_and_falls_back_to_the_last_run(flow, tmp_path):
+    copy = tmp_path / "copy.csv"
+    piped = flow["sales"].pipe(
+        f"def handle(df):\n    df.to_csv({str(copy)!r})\n    return df.assign(saved=True)"
+    )
+    later = piped.sort_rows()
+    answer = flow.form(piped.id)
+    assert column_names(answer["result"]) == ["shop", "price", "day"]
+    assert "Run the flow to see the result" in answer["notes"][0]
+    assert flow.form(later.id)["needs"] == "run"
+    assert not copy.exists()
+
+    flow.run().wait(60)
+    assert column_names(flow.form(later.id)["inputs"][""])[-1] == "saved"

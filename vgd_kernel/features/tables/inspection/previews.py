@@ -25,13 +25,14 @@ from vgd_kernel.features.tables.inspection.upstream import (
     is_table,
     senders_of,
 )
-from vgd_kernel.features.tables.preview import Arrival, FieldError, Preview, Previews
+from vgd_kernel.features.tables.preview import Arrival, FieldError, NeedsRunError, Preview, Previews
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.runtime.folders import absolute_file, file_locator, folder_of
 from vgd_kernel.model.runtime.notebook_variables import Variables
+from vgd_kernel.model.security.confinement import Sandboxes
 from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection.questions import Ask
@@ -130,7 +131,7 @@ class TablePreviews:
         plan, node = self._compile(flow, entry)
         upstream = Upstream(
             plan, flow_policy(plan), self._last, addresses, locate=file_locator(service),
-            variables=lambda: service(Variables),
+            variables=lambda: service(Variables), sandboxes=lambda: service(Sandboxes),
         )  # fmt: skip
         answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
         try:
@@ -140,7 +141,10 @@ class TablePreviews:
                 inputs = self._inputs = _Inputs(key, arrivals, upstream.is_cut, upstream.needs_run)
             upstream.needs_run = inputs.needs_run
             answer["inputs"] = _input_tables(node, inputs)
-            preview = upstream.preview(node, inputs.arrivals)
+            try:
+                preview = upstream.preview(node, inputs.arrivals)
+            except NeedsRunError as error:
+                preview = Preview(notes=[str(error)])
             return answer | _preview_response(preview, inputs, node)
         except UnapprovedAddressError as error:
             return answer | {"needs": "consent", "address": error.address}

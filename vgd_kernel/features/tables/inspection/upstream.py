@@ -10,6 +10,7 @@ from typing import Any
 
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
+from vgd_kernel.features.tables.inspection.function_previews import sandboxed_call
 from vgd_kernel.features.tables.nodes._file_rows import (
     keeps_index,
     renumber,
@@ -17,14 +18,21 @@ from vgd_kernel.features.tables.nodes._file_rows import (
     renumbering,
 )
 from vgd_kernel.features.tables.nodes._helpers import functions
-from vgd_kernel.features.tables.preview import PREVIEW_ROWS, Arrival, Preview, Previews
+from vgd_kernel.features.tables.nodes.pipe import Pipe
+from vgd_kernel.features.tables.preview import (
+    PREVIEW_ROWS,
+    Arrival,
+    NeedsRunError,
+    Preview,
+    Previews,
+)
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.model.security.confinement import Policy, Sandboxes
 from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.model.values.deferred import is_deferred
 from vgd_kernel.model.values.row_numbers import jumps_in
@@ -86,13 +94,13 @@ class LastMessages:
         self.tap(run)
 
     def tap(self, run: Run) -> list[Callable[[], None]]:
-        """Tap nodes whose senders have no preview; return functions that remove the taps."""
+        """Tap nodes whose senders may lack a preview; return functions that remove the taps."""
         removers = []
         nodes = {id: plan for id in run.counters() if (plan := run.plan_of(id)) is not None}
         for id, node in nodes.items():
             if hasattr(node.config, "preview"):
                 senders = [sender.config for sender, _ in senders_of(nodes, id)]
-                if not senders or not all(hasattr(sender, "preview") for sender in senders):
+                if not senders or not all(map(_always_has_preview, senders)):
                     take = partial(self._take, id, max(1, len(senders)))
                     removers.append(run.tap(id, take, takes_deferred=True))
         return removers
@@ -131,6 +139,7 @@ class Upstream:
         needs_run: An input comes from a node without a preview and has not been recorded.
         locate: Resolves a file name, as in a run.
         variables: Returns the notebook's variables.
+        sandboxes: Returns the service in which the user's functions are previewed.
     """
 
     plan: Plan
@@ -141,6 +150,7 @@ class Upstream:
     needs_run: bool = False
     locate: Callable[[str], str] = str
     variables: Callable[[], Variables] = Snapshots
+    sandboxes: Callable[[], Sandboxes] | None = None
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
     _lines: dict[str, Sequence[int]] = field(default_factory=dict)
 
@@ -164,7 +174,11 @@ class Upstream:
             elif not isinstance(sender.config, Previews):
                 unknown.append(origin)
             elif sender.id != id and sender.id not in visited:
-                msg, ports = self._result(sender, (*visited, id))
+                try:
+                    msg, ports = self._result(sender, (*visited, id))
+                except NeedsRunError:
+                    unknown.append(origin)
+                    continue
                 if port < len(ports) and ports[port] is not None:
                     msg = {**msg, "payload": ports[port]}
                     arrivals.append(Arrival(*origin, msg, self._lines[sender.id]))
@@ -196,7 +210,11 @@ class Upstream:
             in_order = sorted(arrivals, key=lambda each: is_second(each.node, each.msg))
             jumps = [jumps_in(each.lines) for each in in_order]
         with renumbering(*jumps):
-            preview = config.preview(arrivals)
+            if isinstance(config, Pipe) and self.sandboxes:
+                call = sandboxed_call(config, node, self.plan, self.policy, self.sandboxes)
+                preview = config.preview(arrivals, call)
+            else:
+                preview = config.preview(arrivals)
         self._lines[node.id] = lines if keeps_index(config) else preview.lines
         notes = [renumber(note, *jumps) for note in preview.notes]
         figure = preview.figure and renumber_chart(preview.figure, jumps[0])
@@ -254,11 +272,17 @@ class Upstream:
             except UnapprovedAddressError:
                 raise
             except FlowError as error:
+                if isinstance(node.config, Pipe):  # the sandbox may be the cause of any error
+                    raise NeedsRunError(str(error)) from None
                 raise FlowError(f"The upstream step “{node.label}” failed: {error}") from None
             self.is_cut |= preview.is_cut
             ports = preview.ports or [preview.figure if preview.table is None else preview.table]
             self._results[node.id] = (arrivals[0].msg if arrivals else {}), ports
         return self._results[node.id]
+
+
+def _always_has_preview(node: object) -> bool:
+    return hasattr(node, "preview") and not isinstance(node, Pipe)
 
 
 def _label(node: NodePlan) -> str:

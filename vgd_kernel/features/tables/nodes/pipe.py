@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import asyncio
 import json
+from collections.abc import Sequence
 from typing import Any
 
 from pydantic import ValidationInfo, field_validator
 
-from vgd_kernel.features.tables.nodes._function_step import FunctionSteps
+from vgd_kernel.features.tables.nodes._function_step import FunctionSteps, apply_function
 from vgd_kernel.features.tables.nodes._step import step_spec
+from vgd_kernel.features.tables.preview import Arrival, NeedsRunError, Preview
 from vgd_kernel.model import Context, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
 from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.model.python.table_functions import handle_of
+from vgd_kernel.model.python.table_functions import TableCall, handle_of
 from vgd_kernel.model.security.confinement import sandbox_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
 from vgd_kernel.nodes.function._python_work import bound_to_loop
@@ -35,6 +38,9 @@ class Pipe(PythonCodeNode):
     The function runs in a thread. It can call `env("NAME")` for a parameter or an environment
     variable, and `display(value)`. Files, imports, packages and the **sandbox** work as in the
     *python* node.
+
+    The **preview** runs the function in a sandbox without files or the network, so that editing has
+    no side effects. If the function needs them, later steps get their columns from the last run.
 
     **Input**: a table in `payload`. **Output**: the message with the new table. An empty list of
     rows has no columns, so it is passed on without calling the function.
@@ -68,11 +74,24 @@ class Pipe(PythonCodeNode):
             raise ValueError(str(error)) from None
         return value
 
+    def keyword_arguments(self) -> dict[str, Any]:
+        return _parse_arguments(self.arguments)
+
+    def preview(self, arrivals: Sequence[Arrival], call: TableCall | None = None) -> Preview:
+        """Return the result for the first input; ``call`` runs the function in a sandbox.
+
+        Raises:
+            NeedsRunError: The function cannot run without side effects.
+        """
+        if call is None:
+            raise NeedsRunError("Run the flow to see the result.")
+        return Preview(table=asyncio.run(apply_function(call, arrivals[0].msg if arrivals else {})))
+
     def start(self, ctx: Context) -> Receive:
         with field(ctx, "code"):
             _check_function(self.code)
         with field(ctx, "arguments"):
-            arguments = _parse_arguments(self.arguments)
+            arguments = self.keyword_arguments()
         return FunctionSteps().handler(ctx, self._table_call(ctx, "thread", arguments))
 
 
