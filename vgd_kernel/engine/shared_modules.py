@@ -11,7 +11,7 @@ import threading
 import time
 import traceback
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
-from functools import cache
+from functools import cache, lru_cache
 from importlib.util import cache_from_source
 from pathlib import Path
 from types import FunctionType, ModuleType
@@ -30,38 +30,43 @@ def stamp_of(file: Path) -> tuple[int, int] | None:
 
 
 def imported_from(folder: Path) -> dict[str, Path]:
-    """Return the files of the modules in `sys.modules` that were found in a folder."""
-    return _files_in(folder, list(sys.modules))
+    """Return the files of the modules in `sys.modules` that were found in a folder.
 
-
-def _editable_in(folder: Path) -> dict[str, Path]:
-    """Like `imported_from`, but without modules that have been deleted from the folder.
-
-    Each start of a run asks this of every folder on `sys.path`. Comparing names is much quicker
-    than looking into the thousands of modules that libraries bring.
+    Each start of a run asks this of every folder on `sys.path`, and libraries bring thousands of
+    modules. So a package that is entirely elsewhere is skipped as a whole.
     """
-    try:
-        tops = {entry.name.partition(".")[0] for entry in folder.iterdir()}
-    except OSError:
-        return {}
-    if not any(top in sys.modules for top in tops):
-        return {}
-    return _files_in(folder, [name for name in list(sys.modules) if name.partition(".")[0] in tops])
-
-
-def _files_in(folder: Path, names: Iterable[str]) -> dict[str, Path]:
     prefix = f"{folder}{os.sep}"
     files = {}
-    for name in names:
-        module = sys.modules.get(name)
-        file = vars(module).get("__file__") if type(module) is ModuleType else None
-        if not isinstance(file, str) or not file.startswith(prefix):
-            continue
-        top = name.partition(".")[0]
+    for top, names in _by_top_level(tuple(sys.modules)).items():
         own = (f"{prefix}{top}.py", f"{prefix}{top}{os.sep}")
-        if file.startswith(own) and top not in ("vgd_kernel", "__main__"):
-            files[name] = Path(file)
+        if top in ("vgd_kernel", "__main__") or _is_entirely_outside(top, own):
+            continue
+        for name in names:
+            file = _variables_of(name).get("__file__")
+            if isinstance(file, str) and file.startswith(own):
+                files[name] = Path(file)
     return files
+
+
+@lru_cache(maxsize=1)
+def _by_top_level(names: tuple[str, ...]) -> dict[str, list[str]]:
+    groups: dict[str, list[str]] = {}
+    for name in names:
+        groups.setdefault(name.partition(".")[0], []).append(name)
+    return groups
+
+
+def _is_entirely_outside(top: str, prefixes: tuple[str, ...]) -> bool:
+    variables = _variables_of(top)
+    file, folders = variables.get("__file__"), variables.get("__path__", [])
+    is_in_one_place = type(folders) is list and len(folders) <= 1  # unlike a namespace package
+    return is_in_one_place and isinstance(file, str) and not file.startswith(prefixes)
+
+
+def _variables_of(name: str) -> Mapping[str, object]:
+    """Return a module's variables; a lazy module has none, since a look would load it."""
+    module = sys.modules.get(name)
+    return vars(module) if type(module) is ModuleType else {}
 
 
 class SharedModules:
@@ -77,7 +82,7 @@ class SharedModules:
         """Remember the modules that a node has just imported."""
         if len(sys.modules) != self._count:
             self._count = len(sys.modules)
-            for name, file in _editable_in(self._folder).items():
+            for name, file in imported_from(self._folder).items():
                 if name not in self._seen and not _is_newer_than_bytecode(file):
                     self._seen[name] = _spec_of(name), time.time()
 
@@ -108,7 +113,7 @@ class SharedModules:
 
     def warn_of_edits(self, warn: Callable[[str], None]) -> None:
         """Name the edited modules of a folder that is not the flow's; they stay as they are."""
-        for name, file in _editable_in(self._folder).items():
+        for name, file in imported_from(self._folder).items():
             if self._is_edited(name, file, warn):
                 warn(
                     f"{file} has changed since it was imported, so the flow gets the old code. "
