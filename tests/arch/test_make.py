@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import re
 import signal
 import socket
@@ -93,11 +94,12 @@ def test_every_test_file_is_in_exactly_one_part(tier, monkeypatch: pytest.Monkey
     monkeypatch.chdir(ROOT)
     patterns = (":(glob)tests/**/test_*.py", ":(glob)tests/**/*_test.py")  # those of pytest
     tracked = subprocess.check_output(["git", "ls-files", *patterns], text=True).splitlines()
+    expected = set(filter(Path.exists, map(Path, tracked)))
     if tier == "unit":
-        tracked = [name for name in tracked if not name.startswith(tiers.INTEGRATION_FOLDERS)]
+        expected = set(filter(tiers.may_have_unit_tests, expected))
     files = [file for part in run_tests.files_by_part(tier).values() for file in part]
     assert len(files) == len(set(files))
-    assert set(files) >= set(filter(Path.exists, map(Path, tracked)))
+    assert set(files) >= expected
 
 
 @pytest.mark.parametrize(
@@ -128,6 +130,25 @@ def test_a_run_names_the_slowest_tests_and_ends_with_a_summary(
     assert ("output" in before) == bool(exit_code)
     assert warning.startswith("WARNING: they should take at most")
     assert last == summary
+
+
+def test_the_first_result_is_shown_before_the_other_parts_start(tmp_path, monkeypatch, capsys):
+    monkeypatch.setattr(run_tests, "ARTIFACTS", tmp_path)
+    monkeypatch.chdir(tmp_path)
+    os.mkfifo("started")
+    row = json.dumps(["test", "passed", 0])
+    commands = {  # the first part ends only when the second runs
+        run_tests.FIRST: f"echo '{row}' > 0.jsonl; cat started",
+        "second": "echo > started; cp 0.jsonl 1.jsonl",
+    }
+    parts = [
+        run_tests.Part(title, ["sh", "-c", command], tmp_path / f"{number}.jsonl")
+        for number, (title, command) in enumerate(commands.items())
+    ]
+    assert run_tests.run_parts("unit", parts) == 0
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[1].endswith("1 tests done, 0 failing; 2 of 2 parts left")
+    assert lines[-1] == "2 passed, 0 failed"
 
 
 def test_ci_runs_each_tier_but_the_long_one_once() -> None:

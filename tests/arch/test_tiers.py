@@ -10,6 +10,7 @@ from pathlib import Path
 
 import programs
 import pytest
+import tiers
 from _pytest.logging import catching_logs
 
 pytestmark = pytest.mark.starts("python")
@@ -17,6 +18,7 @@ pytestmark = pytest.mark.starts("python")
 TESTS = """
 import contextlib, multiprocessing, os, subprocess, sys
 import pytest
+from hypothesis import given, strategies
 
 def python():
     subprocess.run([sys.executable, "-S", "-c", ""], check=True)
@@ -44,6 +46,14 @@ def test_expected_skip(): pytest.skip("needs network namespaces")
 def test_unexpected_skip(): pytest.skip("needs etcd")
 @pytest.mark.needs("tinyproxy")
 def test_missing_program(): pass
+@pytest.mark.exhaustive
+def test_exhaustive(): pass
+@pytest.mark.exhaustive
+def test_exhaustive_undeclared(): python()
+@given(strategies.none())
+def test_generated(value): pass
+@given(strategies.none())
+def test_generated_undeclared(value): os.system("true")
 
 @pytest.mark.long
 @pytest.mark.integration
@@ -67,6 +77,10 @@ INTEGRATION = {
     "expected_skip": "skipped",
     "unexpected_skip": "failed",
     "missing_program": "failed",
+    "exhaustive": "passed",
+    "exhaustive_undeclared": "failed",
+    "generated": "passed",
+    "generated_undeclared": "failed",
 }
 
 
@@ -92,6 +106,22 @@ def test_a_tier_selects_its_tests_and_enforces_its_rules(options, expected, mess
     rows = map(json.loads, (tmp_path / "results").read_text().splitlines())
     assert {name.partition("::test_")[2]: outcome for name, outcome, _ in rows} == expected
     assert message in run.stdout
+
+
+@pytest.mark.parametrize(
+    ("source", "is_collected"),
+    [
+        ("pytestmark = pytest.mark.exhaustive", False),
+        ("pytestmark = [pytest.mark.timeout(9), pytest.mark.needs('nginx')]", False),
+        ("pytestmark = pytest.mark.starts('python')", True),
+        ("pytestmark = [pytest.mark.integration] if IS_SLOW else []", True),
+        ("pytestmark = [pytest.mark.integration", True),
+        ("class TestSome:\n    pytestmark = pytest.mark.long", True),
+    ],
+)
+def test_the_unit_tier_leaves_out_only_files_marked_as_a_whole(source, is_collected, tmp_path):
+    (file := tmp_path / "test_it.py").write_text(f"import pytest\n{source}\n")
+    assert tiers.may_have_unit_tests(file) == is_collected
 
 
 def test_a_user_without_root_is_told_what_to_install(monkeypatch):

@@ -6,6 +6,7 @@ import asyncio
 import os
 import re
 import sys
+from collections.abc import Iterator
 from functools import cache
 from pathlib import Path
 from time import monotonic
@@ -15,41 +16,44 @@ from fallbacks import use_posted_v8, use_reference_jsonata
 
 from vgd_kernel.testing.nodered import load_cases, steady_loop
 from vgd_kernel.testing.nodered.__main__ import Verdict, main, run_cases
+from vgd_kernel.testing.nodered.case import Case
 from vgd_kernel.testing.nodered.player import searchable_path
 from vgd_kernel.testing.nodered.steady_loop import SteadyLoop
 
 CASES = Path(__file__).parent / "cases"
-"""Given with the project."""
+"""Given with the project: the ordinary uses of each node type."""
 RECORDED = Path(__file__).parent / "recorded"
-"""Recorded for the project, one node type after the other."""
+"""Recorded for the project, one node type after the other, with their corner cases."""
 FOLDERS = (CASES, RECORDED)
 pytestmark = [pytest.mark.timeout(1200), pytest.mark.starts("node", "python", "sh")]
-"""All cases are played in the first test: minutes on a machine that does much besides."""
+"""A folder's cases are played in its first test: minutes on a machine that does much besides."""
 
-USES_BROKER = {
-    case["name"]: "mqtt" in case.get("fixtures", ())
-    for folder in FOLDERS
-    for case in load_cases(folder)
-}
+
+def uses_broker(case: Case) -> bool:
+    return "mqtt" in case.get("fixtures", ())
 
 
 @cache
-def verdicts(*, with_broker: bool) -> dict[str, Verdict]:
-    cases = [case for folder in FOLDERS for case in load_cases(folder)]
-    cases = [case for case in cases if USES_BROKER[case["name"]] == with_broker]
+def verdicts(folder: Path, *, with_broker: bool) -> dict[str, Verdict]:
+    cases = [case for case in load_cases(folder) if uses_broker(case) == with_broker]
     results = run_cases(cases, built_only=False, raw=None, together=32)
     return {item.name: item for item in results}
 
 
-@pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(name, marks=[pytest.mark.needs("mosquitto")] * uses_broker)
-        for name, uses_broker in sorted(USES_BROKER.items())
-    ],
-)
-def test_the_engine_sends_what_node_red_sent(name: str) -> None:
-    verdict = verdicts(with_broker=USES_BROKER[name])[name]
+def parameters() -> Iterator[object]:
+    for folder in FOLDERS:
+        for case in load_cases(folder):
+            marks = [pytest.mark.exhaustive] if folder == RECORDED else []
+            if uses_broker(case):
+                marks.append(pytest.mark.needs("mosquitto"))
+            yield pytest.param(
+                folder, case["name"], uses_broker(case), marks=marks, id=case["name"]
+            )
+
+
+@pytest.mark.parametrize(("folder", "name", "with_broker"), list(parameters()))
+def test_the_engine_sends_what_node_red_sent(folder: Path, name: str, with_broker: bool) -> None:
+    verdict = verdicts(folder, with_broker=with_broker)[name]
     assert verdict.outcome == "passed", verdict.why
 
 
@@ -62,12 +66,14 @@ def differences(pattern: str, *, at_least: int) -> dict[str, str]:
     return {item.name: item.why for item in found if item.outcome != "passed"}
 
 
+@pytest.mark.exhaustive
 def test_functions_ask_their_host_and_are_kept_apart_on_the_portable_interface(monkeypatch) -> None:
     use_posted_v8(monkeypatch)
     topics = "answers|buffer-whole|globals|kinds|node-breadth|odd-values|reads|red-util|sets|this"
     assert differences(f"^(fn-real-a|yaml-binary|function-({topics}))", at_least=20) == {}
 
 
+@pytest.mark.exhaustive
 def test_jsonata_gives_the_same_results_without_its_native_library(monkeypatch) -> None:
     use_reference_jsonata(monkeypatch)
     assert differences(r"^\S*(jsonata|moment-more|join-reduce)", at_least=40) == {}

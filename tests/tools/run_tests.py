@@ -31,7 +31,7 @@ from typing import NamedTuple
 
 import programs
 import psutil
-from tiers import INTEGRATION_FOLDERS
+from tiers import may_have_unit_tests
 
 PYTEST = (sys.executable, "-u", "-m", "pytest")
 VITEST = ("npm", "run", "--silent", "test", "--", "--reporter=default", "--reporter=json")
@@ -42,9 +42,10 @@ ARTIFACTS = Path("tests/artifacts")
 BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60, "long": 120 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
-AT_ONCE = {"unit": 7, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 3}
-"""Parts that run side by side. The unit tier has so few that all start together."""
+AT_ONCE = {"unit": 8, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 3}
+"""Parts that run side by side. The unit tier has so few that none waits for a free place."""
 
+POLL_S = 0.2
 PROGRESS_S = 10.0
 GRACE_S = 20.0
 """Time for tests to stop their servers and browsers; then those are killed."""
@@ -55,14 +56,25 @@ SHARED_PAGE = "shared page"
 ALONE = "tests/integration/test_fleet_size.py"
 """Its 200 devices need the whole machine, so it runs after all other parts."""
 
+FIRST = "tests/model"
+"""It imports little, and the parts after it start once it has a result. That shows one within
+seconds, and on a fresh clone they do not all compile pytest's plugins at the same time."""
+
 GROUPS = {
-    "unit": {"tests/test_main_job.py": 1, "tests/nodered": 1, "tests/features": 2, "tests": 2},
+    "unit": {
+        FIRST: 1,
+        "tests/test_main_job.py": 1,
+        "tests/nodered": 1,
+        "tests/features": 2,
+        "tests": 2,
+    },
     "integration": {
         "tests/features": 2,
         SHARED_PAGE: 3,
         "tests/integration": 4,
         "tests/integration/test_notebooks.py": 1,
         "tests": 2,
+        "tests/nodered": 1,
         "tests/integration/test_hub.py": 1,
         "tests/install": 1,
         "tests/e2e": 2,
@@ -140,8 +152,9 @@ def files_by_part(tier: str) -> dict[str, list[Path]]:
     """Return the test files of each part by its title, in the order in which the parts start."""
     groups: dict[str, list[Path]] = {name: [] for name in GROUPS[tier]}
     for file in sorted(Path("tests").rglob("test_*.py")):
-        is_excluded = tier == "unit" and any(map(file.is_relative_to, INTEGRATION_FOLDERS))
-        if not is_excluded and not {"artifacts", "node_modules"} & set(file.parts):
+        if {"artifacts", "node_modules"} & set(file.parts):
+            continue
+        if tier != "unit" or may_have_unit_tests(file):
             groups[group_of(file, tier)].append(file)
     return {
         f"{name} ({number} of {count})" if count > 1 else name: files
@@ -153,6 +166,9 @@ def files_by_part(tier: str) -> dict[str, list[Path]]:
 def parts_of(tier: str, folder: Path) -> list[Part]:
     """Return the parts of a tier, which write their results to a folder."""
     parts = []
+    if tier == "unit":
+        results = folder / "web.json"
+        parts.append(Part("tests/web", [*VITEST, f"--outputFile.json={results}"], results))
     for number, (title, files) in enumerate(files_by_part(tier).items()):
         results = folder / f"{number}.jsonl"
         options = (
@@ -162,9 +178,6 @@ def parts_of(tier: str, folder: Path) -> list[Part]:
             f"--results={results}",
         )
         parts.append(Part(title, [*PYTEST, *options, *map(str, files)], results))
-    if tier == "unit":
-        results = folder / "web.json"
-        parts.append(Part("tests/web", [*VITEST, f"--outputFile.json={results}"], results))
     return parts
 
 
@@ -209,6 +222,22 @@ def minutes(seconds: float) -> str:
     return "{}:{:02}".format(*divmod(round(seconds), 60))
 
 
+def wait_for_first_result(part: Part, future: Future[bool]) -> None:
+    """Return when a part has finished a test, or has ended."""
+    while not part.outcomes() and not future.done():
+        wait([future], POLL_S)
+
+
+def show_progress(parts: Sequence[Part], parts_left: int, elapsed_s: float) -> None:
+    """Print how many tests have finished so far."""
+    counts = Counter(test.outcome for part in parts for test in part.outcomes())
+    print(
+        f"  {minutes(elapsed_s):>5}  {counts.total()} tests done, "
+        f"{counts['failed']} failing; {parts_left} of {len(parts)} parts left",
+        flush=True,
+    )
+
+
 def run_parts(tier: str, parts: Sequence[Part]) -> int:
     """Run parts, show their progress and report on them; return 0 if all pass."""
     began_s = time.monotonic()
@@ -218,14 +247,12 @@ def run_parts(tier: str, parts: Sequence[Part]) -> int:
             futures: list[Future[bool]] = []
             for part in parts:
                 futures.append(threads.submit(run, part, futures * (part.title == ALONE)))
+                if part.title == FIRST:
+                    wait_for_first_result(part, futures[-1])
+                    show_progress(parts, len(parts), time.monotonic() - began_s)
             pending = set(futures)
             while pending := wait(pending, PROGRESS_S, FIRST_COMPLETED).not_done:
-                counts = Counter(test.outcome for part in parts for test in part.outcomes())
-                print(
-                    f"  {minutes(time.monotonic() - began_s):>5}  {counts.total()} tests done, "
-                    f"{counts['failed']} failing; {len(pending)} of {len(parts)} parts left",
-                    flush=True,
-                )
+                show_progress(parts, len(pending), time.monotonic() - began_s)
         finally:
             threads.shutdown(cancel_futures=True)  # after Ctrl+C nothing more starts
     tests = []

@@ -4,8 +4,12 @@ A test is in the *long* tier if it is marked ``long``. Otherwise it is in the *i
 it is in one of `INTEGRATION_FOLDERS` or is marked ``integration`` or ``needs``. All other tests are
 *unit* tests, which must pass on any machine: they fail if they are skipped, download a model,
 or start a program that their ``starts`` mark does not name.
+
+Generated cases (Hypothesis) and tables of corner cases (marked ``exhaustive``) are in the
+integration tier only to keep the first one quick, so the rules of unit tests still hold for them.
 """
 
+import ast
 import json
 import multiprocessing.util
 import os
@@ -20,6 +24,9 @@ import pytest
 
 TIERS = ("unit", "integration", "long")
 INTEGRATION_FOLDERS = ("tests/e2e", "tests/install", "tests/integration")
+
+UNRESTRICTED_MARKS = ("integration", "long", "needs")
+"""A test with one of these marks is exempt from the rules of unit tests."""
 
 EVERYWHERE = frozenset({"make", "node", "python", "sh"})
 """What a unit test may start: the programs that the README asks for, and the POSIX shell."""
@@ -87,9 +94,44 @@ guard = ProcessGuard()
 def tier_of(item):
     if item.get_closest_marker("long"):
         return "long"
-    is_marked = item.get_closest_marker("integration") or item.get_closest_marker("needs")
+    is_generated = getattr(getattr(item, "obj", None), "is_hypothesis_test", False)
+    if is_generated or item.get_closest_marker("exhaustive") or not has_unit_rules(item):
+        return "integration"
+    return "unit"
+
+
+def has_unit_rules(item):
+    """Return whether a test must pass on any machine."""
+    is_marked = any(mark.name in UNRESTRICTED_MARKS for mark in item.iter_markers())
     is_in_folder = item.nodeid.startswith(tuple(f"{folder}/" for folder in INTEGRATION_FOLDERS))
-    return "integration" if is_marked or is_in_folder else "unit"
+    return not (is_marked or is_in_folder)
+
+
+def may_have_unit_tests(file):
+    """Return False if a file's folder or ``pytestmark`` puts all its tests into other tiers.
+
+    This is much quicker than collecting them, which imports all that they use.
+    """
+    if any(map(file.is_relative_to, INTEGRATION_FOLDERS)):
+        return False
+    other_tiers = {f"pytest.mark.{name}" for name in (*UNRESTRICTED_MARKS, "exhaustive")}
+    return other_tiers.isdisjoint(_file_marks(file.read_text("utf-8")))
+
+
+def _file_marks(source):
+    """Return the marks that are written in a file's ``pytestmark``, without their arguments."""
+    if "\npytestmark = " not in source:
+        return []
+    try:
+        statements = ast.parse(source).body
+    except SyntaxError:  # pytest reports it
+        return []
+    marks = []
+    for statement in statements:
+        match statement:
+            case ast.Assign([ast.Name("pytestmark")], value):
+                marks = value.elts if isinstance(value, ast.List) else [value]
+    return [ast.unparse(mark.func if isinstance(mark, ast.Call) else mark) for mark in marks]
 
 
 def _arguments(item, mark):
@@ -118,8 +160,8 @@ def pytest_collection_modifyitems(config, items):
 @pytest.hookimpl(tryfirst=True)
 def pytest_runtest_setup(item):
     guard.allowed = None
-    dialing.may_download = tier_of(item) != "unit"
-    if tier_of(item) == "unit":
+    dialing.may_download = not has_unit_rules(item)
+    if has_unit_rules(item):
         guard.allowed = _arguments(item, "starts")
         if others := guard.allowed - EVERYWHERE:
             pytest.fail(f"Not every machine has {', '.join(others)}: use `needs`.", pytrace=False)
@@ -141,7 +183,7 @@ def pytest_runtest_makereport(item, call):
             f"the program's name in {programs.__file__}. A quick test may instead use `starts` "
             f"with any of: {', '.join(sorted(EVERYWHERE))}."
         )
-    elif tier_of(item) == "unit" and sys.platform == "linux":
+    elif report.skipped and has_unit_rules(item) and sys.platform == "linux":
         _fail_skip(report, "A unit test is never skipped. Mark it `integration` or `needs`.")
     return _fail_skip_in_ci(report)
 
