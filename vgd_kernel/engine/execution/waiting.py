@@ -304,7 +304,7 @@ class WaitingStep:
     def _awaited(self) -> str:
         """Return the labels of the inputs that the oldest round lacks."""
         oldest = next(iter(self._rounds), None)
-        missing = () if oldest is None else oldest.missing
+        missing = {} if oldest is None else oldest.missing
         return ", ".join(f'"{self._ctx.label_of(branch.last)}"' for branch in missing)
 
     # the end of a round
@@ -369,7 +369,7 @@ def _sends_once(upstream: Upstream, id: str) -> bool:
 def _has_one_branch(plan: Plan, id: str) -> bool:
     """Return whether no wires merge before a node, which spares most steps the full analysis."""
     chain = {id}
-    while len(senders := plan.senders.get(id, ())) == 1 and senders[0] not in chain:
+    while len(senders := plan.senders.get(id, [])) == 1 and senders[0] not in chain:
         id = senders[0]
         chain.add(id)
     return len(senders) < 2
