@@ -820,15 +820,7 @@ class BaseFlow(FlowDocument):
             self._returned_run._flow_outputs = None
         self._returned_run, run._flow_outputs = run, self._outputs
 
-    def output(
-        self,
-        node: str | NodeId,
-        port: int = 0,
-        *,
-        number: int | None = None,
-        message: bool = False,
-        timeout_s: Duration = 10.0,
-    ) -> Any:
+    def output(self, node: str | NodeId, port: int = 0, **options: Any) -> Any:
         """Return the last value that a node sent, which is what the canvas shows.
 
         If the node has no result yet, the steps that lead to it run first, for as long as they
@@ -840,29 +832,11 @@ class BaseFlow(FlowDocument):
             RunFailedError: The node or a step before it has failed.
             FlowError: The node sent nothing, or a step with a side effect would have to run again.
         """
-        from vgd_kernel.notebook import node_values
+        return self._outputs.output(node, port, **options)
 
-        node, port = id_or_name(node), port or getattr(node, "port", 0)
-        document, data = self._outputs.data(node, "output", timeout_s)
-        name = node_values.name_in_errors(document, node)
-        return node_values.output_value(data, name, port, number, whole=message)
-
-    def input(
-        self,
-        node: str | NodeId,
-        *,
-        sender: str | NodeId | None = None,
-        number: int | None = None,
-        message: bool = False,
-        timeout_s: Duration = 10.0,
-    ) -> Any:
+    def input(self, node: str | NodeId, **options: Any) -> Any:
         """Return the last value that a node received; see `output` and `LiveRun.input`."""
-        from vgd_kernel.notebook import node_values
-
-        node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
-        document, data = self._outputs.data(node, "input", timeout_s)
-        name = node_values.name_in_errors(document, node)
-        return node_values.input_value(document, data, name, sender, number, whole=message)
+        return self._outputs.input(node, **options)
 
     @cached_property
     def _outputs(self) -> FlowOutputs:

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.planning.compile import Plan, compile_flow
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.document.pins import PinReader
 from vgd_kernel.model.document.staleness import definitions_of, outdated
@@ -55,6 +56,34 @@ class FlowOutputs:
 
     def _record(self, ids: Collection[str]) -> None:
         self._ran_as.update(dict.fromkeys(ids, FlowDocument.adopt(self._flow.by_id())))
+
+    def output(
+        self,
+        node: str | NodeId,
+        port: int = 0,
+        *,
+        number: int | None = None,
+        message: bool = False,
+        timeout_s: Duration = IDLE_WAIT_S,
+    ) -> Any:
+        node, port = id_or_name(node), port or getattr(node, "port", 0)
+        document, data = self.data(node, "output", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.output_value(data, name, port, number, whole=message)
+
+    def input(
+        self,
+        node: str | NodeId,
+        *,
+        sender: str | NodeId | None = None,
+        number: int | None = None,
+        message: bool = False,
+        timeout_s: Duration = IDLE_WAIT_S,
+    ) -> Any:
+        node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
+        document, data = self.data(node, "input", timeout_s)
+        name = node_values.name_in_errors(document, node)
+        return node_values.input_value(document, data, name, sender, number, whole=message)
 
     def data(self, node: str, side: Side, timeout_s: Duration) -> tuple[FlowDocument, NodeData]:
         """Return a node's data, and the document in which to look up names.

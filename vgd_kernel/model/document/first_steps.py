@@ -16,8 +16,8 @@ def first_steps(
     """Return the IDs of the unwired steps that get a message when a user or a job runs the flow.
 
     These are the nodes that declare `Node.can_be_first_step`. In a batch, a step that ignores its
-    message is one too, if a later step was told to wait for it or if the flow has nothing else to
-    start it. Otherwise it is a loose statement beside a working flow, which must not run unasked.
+    message is one too, if a later step waits for it or if the flow has nothing else to start it.
+    Otherwise it is a loose statement beside a working flow, which must not run unasked.
 
     Args:
         entries: All entries, by ID.
@@ -39,7 +39,7 @@ def first_steps(
             receivers.update(getattr(node, "tools", ()))
     unwired = {id: node for id, node in configs.items() if id not in receivers}
     has_start = bool(declared) or any(map(_is_entry_point, unwired.values()))
-    awaited = _before_waiting_steps(entries)
+    awaited = _before_waiting_steps(entries, configs)
     steps = []
     for id in candidates:
         is_loose = id in unwired and not _starts_flow(configs[id])
@@ -61,15 +61,17 @@ def _starts_flow(node: Node) -> bool:
     return node.is_source() or node.spec.button == "press"
 
 
-def _before_waiting_steps(entries: Mapping[str, Mapping[str, Any]]) -> set[str]:
-    """Return the nodes that lead to a step with the setting ``wait``."""
+def _before_waiting_steps(
+    entries: Mapping[str, Mapping[str, Any]], configs: Mapping[str, Node]
+) -> set[str]:
+    """Return the nodes that lead to a step with the setting ``wait``, or to one like a join."""
     senders: dict[str, list[str]] = {}
     for id, entry in entries.items():
         for _, target in wires_of(entry):
             senders.setdefault(target, []).append(id)
-    waiting = (
-        id
-        for id, entry in entries.items()
-        if stored_step_settings(entry).get("wait") is True and not entry.get("d")
-    )
+    waiting = []
+    for id, entry in entries.items():
+        combines = id in configs and configs[id].combines_inputs() and len(senders.get(id, ())) > 1
+        if not entry.get("d") and (combines or stored_step_settings(entry).get("wait") is True):
+            waiting.append(id)
     return set(reachable(waiting, lambda id: senders.get(id, ())))

@@ -102,6 +102,14 @@ def test_models_without_an_input_start_and_each_runs_once():
     assert column("SELECT s FROM m") == [100]
 
 
+def test_a_query_without_an_input_starts_for_the_join_that_needs_it():
+    flow = Flow("joined")
+    names = flow.sql("SELECT 1 AS k, 'one' AS name", output="dataframe")
+    joined = flow.inject([{"k": 1, "n": 5}]).join_tables(names)
+    rows = flow.run(wait=True).output(joined).to_dict("records")
+    assert rows == [{"k": 1, "n": 5, "name": "one"}]
+
+
 def test_a_loose_statement_beside_a_pipeline_does_not_run():
     flow = Flow("loose")
     loads(flow)

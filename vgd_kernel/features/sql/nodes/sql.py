@@ -160,7 +160,7 @@ class Sql(NodeWithCredentials):
     **Several inputs**: SQL without placeholders and incoming tables treats its wires as
     dependencies, unless the flow listens or repeats. It runs once, after all its inputs have
     finished, and not if one has failed. Without an input wire, it starts when you run the flow if
-    a later step is set to wait for it, or if the flow has no other source.
+    a later step waits for it, as a join does, or if the flow has no other source.
 
     **Output**: `payload` has the rows of the last statement; `msg.sql` has `columns`, `count` and
     `changed`. In a list of rows, decimals are numbers, a `DATE` is ISO text and intervals are
