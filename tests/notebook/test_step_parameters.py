@@ -103,6 +103,15 @@ def test_keywords_that_name_a_column_or_property_keep_their_meaning():
     assert a.group_rows("day", retries=2).entry["vgd"] == {"retries": 2}
 
 
+def test_pipe_retries_the_step_and_keeps_a_stored_argument_of_that_name():
+    flow, a, _ = two_tables()
+
+    step = a.pipe(lambda table: table, retries=2)
+    assert (step.entry["vgd"], step.entry["arguments"]) == ({"retries": 2}, "")
+    step.set(arguments='{"retries": 5}')
+    assert "retries=2" in "".join(script_of(flow))
+
+
 @pytest.fixture
 def own_type(monkeypatch):
     monkeypatch.setattr(installed(), "_classes", dict(installed().added))

@@ -57,7 +57,9 @@ export function withStepSettings(
 }
 
 /** The form fields for some settings. The delay appears once there are retries. */
-export function stepFields(settings: JsonObject): Field[] {
+export function stepFields(settings: JsonObject, canRetry = true): Field[] {
+  // Stored retries stay visible, so that they can be removed.
+  if (!canRetry && !settings['retries']) return FIELDS.filter(field => field.key === 'wait');
   return FIELDS.filter(field => field.key !== 'retryDelay' || Boolean(settings['retries']));
 }
 

@@ -101,6 +101,15 @@ def test_other_ways_to_add_a_node_get_no_raw_options(notebook, code):
     assert '"vgd"' not in book.code
 
 
+def test_a_subflow_instance_has_no_method_and_waits_by_its_field(notebook):
+    book = notebook(
+        'flow.place("subflow", id="s", name="Sub", out=[], **{"in": [{"wires": []}]})\n'
+        'a >> flow.place("subflow:s", id="part", z="tab", wires=[])'
+    )
+    assert draw(book, settings("part", wait=True)).endswith('wires=[], vgd={"wait": True})')
+    assert "vgd=" not in draw(book, settings("part"))
+
+
 def test_other_options_survive(notebook):
     book = notebook('a.debug(raw={"vgd": {"placement": {"worker": "w"}}})')
     code = draw(book, settings(placement={"worker": "w"}, wait=True, retries=1))

@@ -146,6 +146,15 @@ describe('waiting and retries', () => {
     expect(screen.getByTestId<HTMLButtonElement>('form-done').disabled).toBe(true);
   });
 
+  it('let a subflow instance wait, but not retry', () => {
+    const subflow = { id: 's', type: 'subflow', name: 'Sub', in: [{ wires: [] }], out: [] };
+    open({ id: 'n', type: 'subflow:s', vgd: { wait: true } }, {}, [subflow]);
+    expect(screen.queryByTestId('field-vgd.retries')).toBeNull();
+    click('field-vgd.wait');
+    click('form-done');
+    expect(entry()).not.toHaveProperty('vgd');
+  });
+
   it('are not offered for a node without an input', () => {
     open({ id: 'n', type: 'timer' });
     expect(screen.queryByTestId('section-Waiting and retries')).toBeNull();

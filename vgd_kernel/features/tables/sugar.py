@@ -352,6 +352,7 @@ SUGAR = {
         example='node.check_table([{"test": "unique", "columns": ["id"]}], action="route")',
     ),
     "pipe": Sugar(
+        reserves_step_names=True,
         positional=("code",),
         parameters=(_FUNCTION_ARGUMENTS,),
         example='node.pipe(lambda df: df.assign(total=df["units"] * df["price"]))',

@@ -106,6 +106,8 @@ class Sugar:
         columns: Text fields that hold column names, and so accept ``col("a")``.
         finish: Completes the fields, given those that the arguments set, and returns them.
         required_with_name: Fields that a call with ``name`` must set too, each with the reason.
+        reserves_step_names: ``retries`` and the other step parameters keep their names, although
+            the method takes any keyword.
         example: A call, for the help.
     """
 
@@ -120,6 +122,7 @@ class Sugar:
     finish: Callable[[dict[str, Any]], dict[str, Any]] | None = None
     required_with_name: Mapping[str, str] = field(default_factory=dict)
     example: str = ""
+    reserves_step_names: bool = False
 
 
 def plain(value: Any) -> Any:

@@ -100,7 +100,8 @@ class Signature:
             }
         self.step_names: dict[str, str] = {}
         if cls.spec.inputs:
-            self.step_names = step_names(every, takes_any_keyword=takes_any_keyword)
+            needs_prefix = takes_any_keyword and not sugar.reserves_step_names
+            self.step_names = step_names(every, takes_any_keyword=needs_prefix)
         for key, name in self.step_names.items():
             every[name] = replace(STEP_PARAMETERS[key], name=name)
         if sugar.positional is not None:
@@ -393,6 +394,8 @@ class Signature:
             except _UNREADABLE:
                 continue
             is_given = bool(value) if parameter.kind == "**" else value is not None
+            if is_given and parameter.kind == "**" and self.bind((), value).keys() != {name}:
+                continue  # one of the keywords would be taken for another parameter
             if name not in without and (is_given or (value is None and _takes_none(parameter))):
                 candidates[name] = value
 

@@ -235,6 +235,8 @@ class _Node:
         replay, entry = self._editor.replay, self._editor.target[self._id]
         if step.call.method == "update" or signature_of_step(replay, step) is not None:
             return False
+        if signature_for(replay, entry["type"]) is None:  # a subflow instance has no parameters
+            return False
         return bool(stored_step_settings(entry)) and "vgd" not in written_arguments(replay, step)
 
     def append(self) -> None:

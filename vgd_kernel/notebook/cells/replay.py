@@ -393,7 +393,7 @@ class Replay(Values):
     ) -> NodeRef:
         """Carry out a node method."""
         flow, signature = self.flow, signature_in(self.flow.registry, call.type)
-        sources = () if receiver is flow else receiver._outputs()
+        sources: Sequence[NodeRef] = () if receiver is flow else receiver._outputs()
         waits = receiver is not flow and receiver._waits
         key, (earlier, entry) = repr((args, kwargs, waits)), self._reusable.get(call, ("", {}))
         if key == earlier and len(sources) == 1 and sources[0].entry.get("z") == entry["z"]:

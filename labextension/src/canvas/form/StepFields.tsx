@@ -5,13 +5,14 @@ import { stepFields, stepSettingsIn, withStepSettings } from '../../model/stepSe
 import { Fields } from './Fields.js';
 import type { PartProps } from './form.js';
 
-export function StepFields({ values, findings, onChange }: PartProps): JSX.Element {
+export function StepFields(props: PartProps & { readonly canRetry?: boolean }): JSX.Element {
+  const { values, findings, onChange } = props;
   const settings = stepSettingsIn(values['vgd']);
   // The delay is not stored without retries, but must outlast typing another number of them.
   const [lastDelay, setLastDelay] = useState(settings['retryDelay']);
   return (
     <Fields
-      fields={stepFields(settings)}
+      fields={stepFields(settings, props.canRetry)}
       values={settings}
       findings={findings}
       path="vgd."

@@ -13,6 +13,7 @@ import { CheckInput, SelectInput, type InputProps } from '../inputs.js';
 import { useForm, type FormPart, type PartProps } from '../form.js';
 import { TextRow } from '../rows.js';
 import { SecretInput } from '../SecretInput.js';
+import { StepFields } from '../StepFields.js';
 import { TypedInput } from '../TypedInput.js';
 
 const cache = new WeakMap<Entry, FormPart>();
@@ -33,6 +34,7 @@ export function instancePart(subflow: Entry): FormPart {
 function Instance(props: PartProps & { readonly subflow: Entry }): JSX.Element {
   const { values, subflow, onChange } = props;
   const { entry, openForm } = useForm();
+  const hasInput = Array.isArray(subflow['in']) && subflow['in'].length > 0;
   const variables = variablesOf(subflow).filter(item => item.name && item.ui?.widget !== 'hide');
   return (
     <>
@@ -54,6 +56,7 @@ function Instance(props: PartProps & { readonly subflow: Entry }): JSX.Element {
           }}
         />
       ))}
+      {hasInput ? <StepFields {...props} canRetry={false} /> : null}
       <button
         type="button"
         className="vgd-button"
