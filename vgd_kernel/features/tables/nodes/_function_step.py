@@ -60,9 +60,9 @@ async def apply_function(call: TableCall, msg: Any) -> pd.DataFrame:
         if untyped is None or isinstance(error, SandboxError | ExpressionError):
             raise
         return as_partial(untyped)  # its columns have no types, which `.dt` and `.str` need
-    result = await asyncio.to_thread(_with_declared_types, result, notes)
-    note_origin(result, [untyped])
-    return result
+    table = await asyncio.to_thread(_with_declared_types, result, notes)
+    note_origin(table, [untyped])
+    return table
 
 
 def _private_table(msg: Message) -> pd.DataFrame:
