@@ -188,6 +188,10 @@ class CanvasBackend:
     def stopped(self) -> None:
         """Show that nothing runs."""
         self._state(running=False)
+        if (run := self.flow._run) is not None and run._last_frame is not None:
+            # it ran to its end, so the toolbar keeps showing whether it finished or failed
+            verdict = run._last_frame["verdict"]
+            self.post({"kind": "live", "nodes": {}, "events": [], "verdict": verdict})
         engine_loop().post(self._post_debugger)
         if self.hosting is not None:
             self.hosting.show_again()
@@ -317,13 +321,12 @@ class CanvasBackend:
         inspection, names = self.flow.inspection, getattr(notebook_shell(), "user_ns", {})
         message = inspection.data.find(node, ref)
         data = data_of(inspection.retention, node, path_of(self.flow, node))
-        variable, call = cell_code(self.flow, data, node, message, names)
         holders = (name for name, value in tuple(names.items()) if value is self.flow)
         holder = next((name for name in holders if not name.startswith("_")), "")
         if not holder:
             holder = free_name("flow", names)
             names[holder] = self.flow
-        return f"{variable} = {holder}.{call}\n{variable}"
+        return cell_code(self.flow, holder, data, node, message, names)
 
     def services(self) -> Mapping[type, Any]:
         """Return the services that a run would have, with the flow's folder."""

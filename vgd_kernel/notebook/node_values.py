@@ -66,12 +66,16 @@ def name_in_errors(document: FlowDocument, node: str) -> str:
 
 
 def path_of(document: FlowDocument, id: str) -> str:
-    """Return how code names a node of a run: by names where they are unique, otherwise by ids."""
+    """Return how code names a node of a run: by names where they are unique, otherwise by ids.
+
+    A node that was drawn is named by the ID that its code gives it, which outlives a restart.
+    """
+    fresh_ids = {live: fresh for fresh, live in document._aliases.items()}
     names = [entry.get("name") for entry in document]
     steps = _paths(document).get(id, (id,))
     own = (document.entry(step).get("name") if step in document else None for step in steps)
     return "/".join(
-        name if name and names.count(name) == 1 else step
+        name if name and names.count(name) == 1 else fresh_ids.get(step, step)
         for step, name in zip(steps, own, strict=True)
     )
 
@@ -93,6 +97,7 @@ def _paths(document: FlowDocument) -> dict[str, tuple[str, ...]]:
 
 def _spellings(document: FlowDocument, steps: Sequence[str]) -> list[str]:
     first = [steps[0], *filter(None, [document.entry(steps[0]).get("name")])]
+    first += [fresh for fresh, live in document._aliases.items() if live == steps[0]]
     if len(steps) == 1:
         return first
     return [f"{name}/{rest}" for name in first for rest in _spellings(document, steps[1:])]
@@ -228,9 +233,16 @@ def own_copy(message: RetainedMessage) -> Message:
 
 
 def cell_code(
-    document: FlowDocument, data: NodeData, id: str, message: RetainedMessage, names: Container[str]
-) -> tuple[str, str]:
-    """Return a variable name not in ``names``, and the code of a call that returns a message.
+    document: FlowDocument,
+    holder: str,
+    data: NodeData,
+    id: str,
+    message: RetainedMessage,
+    names: Container[str],
+) -> str:
+    """Return the code of a cell that assigns a message to a variable that is not in ``names``.
+
+    ``holder`` is the variable that holds the flow.
 
     Raises:
         FlowError: The message is neither an input nor an output.
@@ -239,21 +251,30 @@ def cell_code(
         for port in ports:
             if not any(each.msg is message.msg for each in port.messages):
                 continue
-            path = path_of(document, id)
-            arguments = [json.dumps(path, ensure_ascii=False)]
+            arguments = [_node_argument(document, holder, id)]
             if side == "output" and port.port:
                 arguments.append(f"port={port.port}")
             if side == "input" and len(ports) > 1:
-                sender = port.sender and path_of(document, port.sender)
-                arguments.append(f"sender={json.dumps(sender, ensure_ascii=False)}")
+                arguments.append(f"sender={_node_argument(document, holder, port.sender)}")
             if message.number != port.count:
                 arguments.append(f"number={message.number}")
             if "payload" not in message.msg:
                 arguments.append("message=True")
             entry = document.entry(_paths(document).get(id, (id,))[-1])
             label = f"{entry.get('name') or entry['type']} {side}"
-            return free_name(label, names), f"{side}({', '.join(arguments)})"
+            variable = free_name(label, names)
+            return f"{variable} = {holder}.{side}({', '.join(arguments)})\n{variable}"
     raise FlowError("Only inputs and outputs can be put into a variable.")
+
+
+def _node_argument(document: FlowDocument, holder: str, id: str) -> str:
+    """Return the code that names a node, both now and after the cells have run again."""
+    path = id and path_of(document, id)
+    literal = json.dumps(path, ensure_ascii=False)
+    if path in document._aliases and path in document:
+        # Another node has this ID until then. Only ``flow["…"]`` prefers the ID from the code.
+        return f"{holder}[{literal}]"
+    return literal
 
 
 def free_name(label: str, names: Container[str]) -> str:

@@ -361,7 +361,9 @@ export class Live implements LiveStore {
       this.measured.set(id, metrics);
       this.notify(`node:${id}`);
     }
-    if (frame.verdict && this.current.running) {
+    // a run that has ended with `flow.run(wait=True)` still shows whether it finished or failed
+    const hasEnded = frame.verdict?.state === 'finished' || frame.verdict?.state === 'failed';
+    if (frame.verdict && (this.current.running || hasEnded)) {
       this.lastVerdict = frame.verdict;
       this.notify('state');
     }

@@ -17,7 +17,8 @@ from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells import page, session
 from vgd_kernel.notebook.drawn import notebook, store
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
-from vgd_kernel.notebook.ysync import read_entries, roots
+from vgd_kernel.notebook.node_values import cell_code
+from vgd_kernel.notebook.ysync import read_entries, roots, write_entries
 
 FLOW = """from vgd_kernel import Flow
 
@@ -142,6 +143,31 @@ def test_the_flow_changes_only_when_the_page_has_written_the_text(lab):
     assert flow.entry("out")["name"] == "outcome"
     assert (lab.canvases, lab.layouts, len(flow.edits)) == ({}, {}, 0)
     assert view.session.commit(reply["token"]), "a page may repeat its acknowledgment"
+
+
+@pytest.mark.parametrize("id", ["a1b2", "change"])
+def test_a_new_cell_names_a_node_as_its_code_does_after_a_restart(lab, id):
+    flow = lab.run(FLOW)
+    view = View(lab, flow)
+    view.entry("start")
+    state = view.doc.get_state()
+    entries = list(read_entries(view.doc))
+    drawn = {**flow.entry("change"), "id": "a1b2"}
+    drawn["rules"] = [{**drawn["rules"][0], "to": "2"}]
+    drawn["wires"] = [["change"]]  # it comes first in the code, and so takes over that ID
+    write_entries(view.doc, [*entries, drawn])
+    roots(view.doc)[0]["start"]["wires"] = [["a1b2"]]
+    view.finish(view.plan(base64.b64encode(view.doc.get_update(state)).decode()))
+    flow.run(wait=True)
+    data = flow.inspection.retention.node_data(id)
+    cell = cell_code(flow, "flow", data, id, data.outputs[0].messages[0], ())
+    expected = {"a1b2": 2, "change": 1}[id]
+    lab.run(cell, "new")
+    assert lab.names["change_output"] == expected
+    lab.restart()
+    lab.run(lab.sources["c"])
+    lab.run(cell, "new")
+    assert lab.names["change_output"] == expected
 
 
 def test_a_refused_edit_is_reverted_and_not_stored(lab):

@@ -237,6 +237,7 @@ describe('the canvas', () => {
     expect(shown('failed', 'Failed', 'It waits.')).toEqual(['Failed · It waits.', 'Run']);
     take({ kind: 'state', running: false, where: 'kernel', problems: [], message: '' });
     expect(screen.queryByTestId('run-state')).toBeNull();
+    expect(shown('finished', 'Finished in 2 s')).toEqual(['Finished in 2 s', 'Run']);
   });
 
   it('presses the button of an inject node and runs and stops the flow', () => {
