@@ -48,7 +48,7 @@ CHROMIUM = ("chromium-headless-shell", "chromium", "chromium-browser")
 
 UNUSED = (
     "audio", "celltags", "debugger", "extensionmanager", "help", "inspector", "lsp", "mermaid",
-    "pdf", "pluginmanager", "settingeditor", "terminal", "toc", "tooltip", "video", "workspaces",
+    "pdf", "pluginmanager", "settingeditor", "terminal", "toc", "video", "workspaces",
 )  # fmt: skip
 """Parts of JupyterLab that the tests have no use for, and that each page would load."""
 

@@ -1,4 +1,4 @@
-"""The first notebook in a real JupyterLab, from top to bottom."""
+"""A deployment outlives the kernel, and the canvas answers while the kernel is busy."""
 
 from __future__ import annotations
 
@@ -18,35 +18,6 @@ from lab_driver import (
 from playwright.sync_api import Page, expect
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(600)]
-
-
-def test_the_first_notebook_runs_from_top_to_bottom(lab: Lab, page: Page) -> None:
-    # 1. It opens, and its kernel starts.
-    open_lab(page, lab, "00_first_flow.ipynb")
-    wait_for_kernel(page)
-    choose(page, "Run", "Run All Cells")
-
-    # 2. Every cell ends, none with an error.
-    cells = page.locator(".jp-Notebook .jp-CodeCell")
-    for index in range(cells.count()):
-        wait_for_cell(page, index, timeout_s=240)
-    assert page.locator('[data-mime-type="application/vnd.jupyter.error"]').all_inner_texts() == []
-
-    # 3. The five lines of the first cell show the canvas, with the chart on it.
-    expect(cells.first.locator(".jp-InputArea-editor .cm-line")).to_have_count(5)
-    canvas = cells.first.get_by_test_id("flow-editor")
-    canvas.scroll_into_view_if_needed()
-    expect(canvas.locator(".react-flow__node")).to_have_count(3)
-    expect(canvas.get_by_test_id("chart").locator(".vgd-bar")).to_have_count(4)
-    box = canvas.bounding_box()
-    assert box is not None
-    assert 320 <= box["height"] <= 440
-    picture(page, "first-notebook-canvas")
-
-    # 4. The job ran, and the deployment answered.
-    for text in ("succeeded", "greeting = 'Hello, Ada'"):
-        expect(page.locator(".jp-Notebook")).to_contain_text(text, use_inner_text=True)
-    picture(page, "first-notebook-end")
 
 
 @pytest.mark.long("integration/test_scripts.py", "features/deployments/notebook")

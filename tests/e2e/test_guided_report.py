@@ -203,7 +203,7 @@ def test_the_keyboard_adds_a_step_and_nothing_is_hidden(lab: Lab, page: Page) ->
     picture(page, "guided-wires")
 
 
-@pytest.mark.long("e2e/test_first_notebook.py")
+@pytest.mark.long("e2e/test_tutorials.py")
 def test_the_canvas_of_a_cell_fits_its_flow(lab: Lab, page: Page) -> None:
     cell = "from vgd_kernel import Flow\nflow = Flow()\n{}\nflow"
     nodes = "for row in range({}):\n    flow.add('debug', id=f'out{{row}}', x=100, y=80 * row + 50)"

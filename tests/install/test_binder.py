@@ -62,7 +62,7 @@ def built(constraints: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
     return programs
 
 
-@pytest.mark.long("install/test_packaging.py", "e2e/test_first_notebook.py")
+@pytest.mark.long("install/test_packaging.py", "e2e/test_tutorials.py")
 def test_the_first_flow_opens_in_what_the_recipe_builds(built: Path, tmp_path: Path) -> None:
     # 1. JupyterLab starts by binder/start, in the fresh environment.
     lab = make_lab(tmp_path, collaborative=False, whole=True)

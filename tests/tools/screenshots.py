@@ -67,8 +67,9 @@ def command(page: Page, name: str) -> None:
 
 
 def canvas(page: Page) -> Locator:
-    """Show the notebook's first canvas, without the palette."""
-    editor = page.get_by_test_id("flow-editor").first
+    """Show the notebook's first canvas that has nodes, without the palette."""
+    nodes = page.locator(".react-flow__node")
+    editor = page.get_by_test_id("flow-editor").filter(has=nodes).first
     editor.evaluate("editor => editor.scrollIntoView({ block: 'start' })")
     expect(editor.get_by_test_id("tool-run")).to_be_visible()
     if editor.get_by_test_id("palette").count():
@@ -219,7 +220,7 @@ class Picture:
 
 
 PICTURES = (
-    Picture("00_first_flow", "flow.run()", first_cell),
+    Picture("00_first_flow", "flow.run(wait=True)", first_cell),
     Picture("01_the_canvas", "flow.run()", data_panel("tip share", palette=True)),
     Picture("02_nodes_and_messages", "import msg", form("add GDP")),
     Picture("03_from_node_red", "flow.run()", data_panel("best week")),
@@ -314,7 +315,7 @@ flow = Flow("sales")
     .plot("bar", x="region", y="units", name="chart of units sold")
     .report("Sales report")
 )
-flow.run()
+flow.run(wait=True)
 flow"""
 
 

@@ -1,0 +1,412 @@
+"""Notebooks 00, 01 and 04 work for a reader who follows each instruction of their prose."""
+
+from __future__ import annotations
+
+import datetime
+import re
+
+import pytest
+from lab_driver import (
+    Lab,
+    code_cell,
+    listed,
+    picture,
+    stand_still,
+    use_tool,
+    write_code,
+)
+from playwright.sync_api import Locator, Page, expect
+from test_sources import drag_from_file_browser
+from test_table_report import Builder
+from tutorial import Tutorial, node
+from waiting import wait_until
+
+pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(900)]
+
+
+def today() -> datetime.date:
+    return datetime.datetime.now().astimezone().date()
+
+
+def show_all(editor: Locator) -> None:
+    """Fit the flow to the view, because only the nodes in view are drawn."""
+    stand_still(editor.page)
+    editor.get_by_test_id("tool-fit").click()
+    stand_still(editor.page)
+
+
+def open_schedule_form(tutorial: Tutorial, editor: Locator) -> None:
+    """Click *Schedule*, and cancel the form, because the next cell creates the job."""
+    editor.get_by_test_id("tool-schedule").click()
+    jobs = tutorial.page.get_by_test_id("jobs")
+    expect(jobs.get_by_test_id("job-next")).to_contain_text("every day")
+    jobs.get_by_test_id("job-cancel").click()
+
+
+# 00: Your first flow
+
+
+def change_the_filter(tutorial: Tutorial) -> None:
+    tutorial.run_next()
+    editor = tutorial.canvas(0)
+    find = editor.get_by_test_id
+    expect(editor.locator(".react-flow__node")).to_have_count(3)
+    expect(find("chart").locator(".vgd-bar")).to_have_count(4)
+    expect(find("run-state")).to_contain_text("Finished")
+    assert 320 <= editor.bounding_box()["height"] <= 440
+    picture(tutorial.page, "first-notebook-canvas")
+
+    tutorial.says("Click **large orders** to see its 62 rows")
+    node(editor, "large orders").click()
+    expect(find("data-size")).to_contain_text("62 rows")
+
+    tutorial.says("change 40 to 70 and click **Done**", 'changed to `col("units") > 70`')
+    code = tutorial.source(0)
+    node(editor, "large orders").dblclick()
+    write_code(find("field-expression"), "units > 70")
+    find("form-done").click()
+    assert tutorial.source(0) == code.replace('col("units") > 40', 'col("units") > 70') != code
+
+    tutorial.says("Click **Run** on the canvas", "it has 13 rows")
+    find("tool-run").click()
+    expect(find("status-large-orders")).to_contain_text("13 rows")
+    expect(find("chart").locator(".vgd-bar")).to_have_count(2)
+    picture(tutorial.page, "first-notebook-changed")
+    expect(tutorial.run_next().locator("tbody tr")).to_have_count(13)
+
+
+def add_a_node_by_completion(tutorial: Tutorial) -> None:
+    page = tutorial.page
+    tutorial.says("type `large_orders.` and press Tab", "Choose `sort_rows`")
+    page.locator(".jp-NotebookPanel-toolbar [data-command='notebook:insert-cell-below']").click()
+    code = code_cell(page, tutorial.position + 1).locator(".cm-content")
+    expect(code).to_have_text("")
+    code.click()
+    page.keyboard.type("large_orders.")
+    choice = page.locator(".jp-Completer-item:visible", has_text="sort_rows")
+
+    def is_listed() -> bool:
+        """Press Tab again if need be: JupyterLab drops an answer that takes over a second."""
+        if page.locator(".jp-Completer:visible").count() == 0:
+            page.keyboard.press("Tab")
+            tutorial.source(0)  # waits for the kernel
+            stand_still(page)
+        return choice.count() > 0
+
+    wait_until(is_listed, "the list of node types")
+    choice.click()
+    expect(code).to_have_text("large_orders.sort_rows")
+
+    tutorial.says("Type `(` and press Shift+Tab", '`large_orders.sort_rows("units").output()`')
+    page.keyboard.type("(")
+    page.keyboard.press("Shift+Tab")
+    expect(page.locator(".jp-Tooltip")).to_contain_text("descending")
+    page.keyboard.type('"units").output()')
+    units = tutorial.run_next().locator("tbody tr td:nth-of-type(4)")
+    expect(units).to_have_count(13)
+    expect(units.first).to_have_text("73")
+    expect(units.last).to_have_text("93")
+    editor = tutorial.canvas(0)
+    show_all(editor)
+    expect(editor.get_by_test_id("status-sort-rows")).to_contain_text("13 rows")
+    picture(page, "first-notebook-output")
+
+
+def open_and_schedule_the_report(tutorial: Tutorial) -> None:
+    page = tutorial.page
+    tutorial.run_next()
+    editor = tutorial.canvas(tutorial.position)
+
+    def read_report() -> None:
+        expect(tutorial.report().locator(".barlayer .point")).to_have_count(4)
+        expect(tutorial.report().locator(".tile.table tbody tr")).to_have_count(4)
+        tutorial.close_tab()
+
+    tutorial.says("click **Open report**", "double-click `daily-sales.report.html`")
+    link = editor.get_by_text("Open report")
+    expect(link).to_be_visible()
+    picture(page, "first-notebook-report")
+    link.click()
+    read_report()
+    listed(page, "daily-sales.report.html").dblclick()
+    read_report()
+
+    tutorial.says("The **Schedule** button", "click today in the calendar, and click **Report**")
+    open_schedule_form(tutorial, editor)
+    expect(tutorial.run_next()).to_contain_text("morning report")
+    day = today()
+    expect(tutorial.run_next()).to_contain_text("succeeded")
+    tutorial.report_links("morning report", day).first.click()
+    read_report()
+
+
+def test_the_first_notebook(lab: Lab, page: Page) -> None:
+    tutorial = Tutorial(page, lab, "00_first_flow", "sales.csv")
+    change_the_filter(tutorial)
+    add_a_node_by_completion(tutorial)
+    open_and_schedule_the_report(tutorial)
+    expect(tutorial.run_next()).to_contain_text("'Hello, Ada'")
+    expect(tutorial.run_next()).to_contain_text("greeting = 'Hello, Ada'")
+    expect(tutorial.jobs()).not_to_contain_text("morning report")
+
+    tutorial.restart_and_run_all()
+    expect(tutorial.output(1).locator("tbody tr")).to_have_count(13)
+    expect(tutorial.output(tutorial.position)).to_contain_text("greeting = 'Hello, Ada'")
+
+
+# 01: Edit a flow on the canvas
+
+
+def add_and_connect_nodes(tutorial: Tutorial) -> None:
+    page = tutorial.page
+    tutorial.run_next()
+    editor = tutorial.canvas(0)
+    find, nodes = editor.get_by_test_id, editor.locator(".react-flow__node")
+    expect(nodes).to_have_count(5)
+    original = tutorial.source(0)
+
+    tutorial.says("Drag from the first output of **large tip?**", "Type `debug` and press Enter")
+    port = node(editor, "large tip?").locator(".react-flow__handle-right").first
+    port.hover()
+    page.mouse.down()
+    box = port.bounding_box()
+    page.mouse.move(box["x"] - 60, box["y"] + 110, steps=3)
+    expect(editor.locator(".react-flow__connection")).to_be_attached()
+    page.mouse.up()
+    expect(find("chooser-search")).to_be_focused()
+    page.keyboard.type("debug")
+    page.keyboard.press("Enter")
+    expect(find("node-form")).to_be_visible()
+    assert tutorial.source(0).count("generous.debug(") == 2
+    picture(page, "canvas-notebook-added")
+
+    tutorial.says("Name it `big tips` and click **Done**", "double-click it")
+    find("field-name").fill("big tips")
+    find("form-done").click()
+    named = tutorial.source(0)
+    assert 'generous.debug(name="big tips")' in named
+    node(editor, "big tips").dblclick()
+    expect(find("field-name")).to_have_value("big tips")
+    find("form-cancel").click()
+
+    tutorial.says("Select the new node and press Delete. Then press Ctrl+Z")
+    node(editor, "big tips").click()
+    page.keyboard.press("Delete")
+    assert tutorial.source(0) == original
+    page.keyboard.press("Control+z")
+    assert tutorial.source(0) == named
+
+
+def try_the_other_ways_to_edit(tutorial: Tutorial) -> None:
+    page, editor = tutorial.page, tutorial.canvas(0)
+    find, stage = editor.get_by_test_id, editor.get_by_test_id("stage")
+    before = tutorial.source(0)
+
+    def undo(call: str) -> None:
+        find("form-cancel").click()
+        assert call in tutorial.source(0)
+        use_tool(editor, "undo")
+        assert tutorial.source(0) == before
+        show_all(tutorial.canvas(0))
+
+    tutorial.says("drag a node from the palette", "double-click a wire", "drop a CSV file")
+    find("palette-search").fill("delay")
+    find("palette-delay").drag_to(stage, target_position={"x": 250, "y": 30})
+    undo(".delay(")
+    editor.locator(".react-flow__edge").first.dblclick(force=True)  # a level wire has no height
+    find("chooser-search").fill("delay")
+    page.keyboard.press("Enter")
+    undo(".delay(")
+    drag_from_file_browser(page, "sales.csv", editor)
+    undo('.read_table("sales.csv"')
+    drag_from_file_browser(page, "report.ipynb", editor)
+    undo('.notebook("report.ipynb"')
+
+    tutorial.says("Right-click for the commands", "press F1")
+    node(editor, "usual").click(button="right")
+    expect(find("context-menu")).to_contain_text("Delete")
+    page.keyboard.press("Escape")
+    page.keyboard.press("F1")
+    find("chooser-search").fill("export")
+    expect(find("chooser").get_by_role("option").first).to_contain_text("Export")
+    page.keyboard.press("Escape")
+    expect(tutorial.run_next()).to_contain_text("'big tips'")
+
+
+def send_and_inspect_messages(tutorial: Tutorial) -> None:
+    editor = tutorial.canvas(0)
+    find = editor.get_by_test_id
+    tutorial.says("Click **Run**, and then click the button on **one bill**")
+    find("tool-run").click()
+    expect(find("run-state")).to_contain_text("Ready")
+    show_all(editor)
+    find("press-one-bill").click()
+    expect(find("count-generous")).to_have_text("1")
+    tutorial.run_next()
+
+    tutorial.says("Click **tip share** to open the **Data** panel", "Click **Use in new cell**")
+    show_all(tutorial.canvas(0))
+    for id, count in (("tip-share", "244"), ("generous", "39"), ("usual", "205")):
+        expect(find(f"count-{id}")).to_have_text(count)
+    node(editor, "tip share").click()
+    expect(find("data-panel")).to_contain_text("total_bill")
+    picture(tutorial.page, "canvas-notebook-data")
+    expect(tutorial.use_in_new_cell(editor, below=0)).to_contain_text("'share'")
+    expect(tutorial.run_next().locator("tbody tr")).to_have_count(5)
+
+
+def compare_restore_and_share(tutorial: Tutorial) -> None:
+    page, editor = tutorial.page, tutorial.canvas(0)
+    find = editor.get_by_test_id
+    tutorial.says("Select a node to highlight its code, or put the cursor in a call")
+    node(editor, "usual").click()
+    highlighted = "() => [...CSS.highlights.get('vgd-selected') ?? []].join()"
+    wait_until(lambda: 'debug(name="usual")' in page.evaluate(highlighted), "the highlight")
+    code_cell(page, 0).locator(".jp-InputArea-editor").get_by_text('"tip share"').click()
+    expect(editor.locator(".vgd-at-cursor")).to_contain_text("tip share")
+
+    tutorial.says("use *More > Panels > Version history*")
+    expect(tutorial.run_next()).to_contain_text("0.15")
+    use_tool(tutorial.canvas(0), "history")
+    find("history").get_by_text("A generous tip is over 20%").first.click()
+    expect(find("difference-large-tip")).to_be_visible()
+    picture(page, "canvas-notebook-history")
+    expect(tutorial.run_next()).not_to_contain_text("0.15")
+
+    tutorial.says("Press Ctrl+E to export", "Ctrl+I to import")
+    tutorial.canvas(0).press("Control+e")
+    find("export-part").select_option("all")
+    expect(find("export-text")).to_have_value(re.compile('"big tips"'))
+    exported = find("export-text").input_value()
+    page.keyboard.press("Escape")
+    editor.press("Control+i")
+    find("import-text").fill(exported)
+    expect(find("import-summary")).to_contain_text("6 nodes")
+    page.keyboard.press("Escape")
+    expect(tutorial.run_next()).to_contain_text('name="big tips"')
+    tutorial.run_next()
+    expect(find("tool-stop")).to_be_disabled()
+
+
+def test_the_canvas_notebook(lab: Lab, page: Page) -> None:
+    tutorial = Tutorial(page, lab, "01_the_canvas", "sales.csv", "report.ipynb")
+    add_and_connect_nodes(tutorial)
+    try_the_other_ways_to_edit(tutorial)
+    send_and_inspect_messages(tutorial)
+    compare_restore_and_share(tutorial)
+
+    tutorial.restart_and_run_all()
+    expect(tutorial.output(1)).to_contain_text("'share'")
+    expect(tutorial.output(2)).to_contain_text("'big tips'")
+
+
+# 04: Turn a CSV file into a daily report
+
+DINNER_BILLS = {"Fri": "235.96", "Sat": "1778.4", "Sun": "1627.16", "Thur": "18.78"}
+
+
+def build_with_the_mouse(tutorial: Tutorial) -> None:
+    page = tutorial.page
+    expect(tutorial.run_next()).to_contain_text("Bills at Café Müller")
+    tutorial.run_next()
+    editor = tutorial.canvas(1)
+    builder = Builder(page)
+
+    def add(step: str) -> None:
+        builder.form.get_by_test_id(f"next-{step}").click()
+
+    tutorial.says("Drag `bills.csv` from the file browser")
+    drag_from_file_browser(page, "bills.csv", editor)
+    expect(builder.size).to_have_text("244 rows, 7 columns")
+    expect(builder.field("separator")).to_contain_text("Detected: semicolon")
+    expect(builder.field("decimal")).to_contain_text("Detected: comma")
+    picture(page, "report-notebook-read")
+
+    tutorial.says("Choose **filter rows**", "`time` is `Dinner`")
+    add("filter rows")
+    builder.choose("rules.0.column", "time")
+    builder.field("rules.0.value-is-Dinner").click()
+    expect(builder.size).to_have_text("244 → 176 rows, 7 columns")
+
+    tutorial.says("sum `total_bill` for each `day`", "Add **plot**", "then **report**")
+    add("group rows")
+    builder.field("by").get_by_text("day", exact=True).click()
+    builder.choose("summaries.0.column", "total_bill")
+    add("plot")
+    expect(builder.form.locator(".barlayer .point")).to_have_count(4)
+    add("report")
+    builder.done()
+
+    tutorial.says("drag a wire from the output of **group rows** to **report**. Click **Run**")
+    show_all(tutorial.canvas(1))
+    picture(page, "report-notebook-built")
+    grouped = editor.locator(".react-flow__node:has([data-node-type='group rows'])")
+    report = editor.locator(".react-flow__node:has([data-node-type='report'])")
+    builder.pull_wire(grouped, report)
+    expect(editor.locator(".react-flow__edge")).to_have_count(5)
+    editor.get_by_test_id("tool-run").click()
+    expect(editor.get_by_test_id("run-state")).to_contain_text("Finished")
+    [written] = tutorial.folder.glob("*.report.html")
+    assert ">1,778.40<" in written.read_text("utf-8")
+
+    tutorial.says("Click **group rows**, and then **Use in new cell**")
+    stand_still(page)
+    grouped.click()
+    expect_dinner_bills(tutorial.use_in_new_cell(editor, below=1))
+    picture(page, "report-notebook-new-cell")
+
+
+def expect_dinner_bills(output: Locator) -> None:
+    expect(output.locator("tbody tr")).to_have_count(4)
+    for day, total in DINNER_BILLS.items():
+        expect(output.locator("tbody tr", has_text=day)).to_contain_text(total)
+
+
+def run_with_a_function(tutorial: Tutorial) -> None:
+    report = tutorial.folder / "dinners.report.html"
+    tutorial.run_next()
+    canvas_cell = tutorial.position
+
+    tutorial.says("before a report is written", "writes `dinners.report.html`")
+    saturday = tutorial.run_next().locator("tbody tr", has_text="Sat")
+    expect(saturday).to_contain_text(re.compile(r"2038\.80\s*15\.31"))
+    assert not report.exists()
+    editor = tutorial.canvas(canvas_cell)
+    expect(editor.get_by_test_id("status-days")).to_contain_text("4 rows")
+    picture(tutorial.page, "report-notebook-output")
+    tutorial.run_next()
+    assert ">2,038.80<" in report.read_text("utf-8")
+    expect(tutorial.run_next()).to_contain_text("add_tips")
+
+    tutorial.says("Click **Schedule** on the canvas")
+    open_schedule_form(tutorial, tutorial.canvas(canvas_cell))
+
+
+def open_the_reports(tutorial: Tutorial) -> None:
+    day = today()
+    expect(tutorial.run_next()).to_contain_text("dinners")
+    tutorial.says("click today in the calendar, and click **Report** next to a run")
+    links = tutorial.report_links("dinners", day)
+    expect(links).to_have_count(2)
+    row_counts = []
+    for link in links.all():
+        link.click()
+        rows = tutorial.report().locator(".tile.table tbody tr")
+        expect(rows.first).to_be_visible()
+        row_counts.append(rows.count())
+        tutorial.close_tab()
+    assert sorted(row_counts) == [4, 5]
+    expect(tutorial.run_next()).to_contain_text("[False, True]")
+    tutorial.run_next()
+    expect(tutorial.jobs()).not_to_contain_text("dinners")
+
+
+def test_the_report_notebook(lab: Lab, page: Page) -> None:
+    tutorial = Tutorial(page, lab, "04_data_and_plots")
+    build_with_the_mouse(tutorial)
+    run_with_a_function(tutorial)
+    open_the_reports(tutorial)
+
+    tutorial.restart_and_run_all()
+    expect_dinner_bills(tutorial.output(2))  # no code runs the draft, so `output` has to
+    expect(tutorial.output(tutorial.position - 1)).to_contain_text("[False, True]")
