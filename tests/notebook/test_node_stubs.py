@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import json
 import re
+import runpy
 import subprocess
 import sys
 from pathlib import Path
@@ -69,8 +70,10 @@ def examples() -> str:
     return "".join(f"{signature_of(cls).example}\n" for cls in installed().shown.values())
 
 
-def test_the_examples_in_the_help_run():
-    exec(PROGRAM + examples(), {})
+def test_the_examples_in_the_help_run(tmp_path):
+    program = tmp_path / "program.py"  # a function in an example needs its source
+    program.write_text(PROGRAM + examples())
+    runpy.run_path(str(program))
 
 
 @pytest.mark.integration

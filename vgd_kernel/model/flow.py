@@ -14,12 +14,12 @@ import copy
 import hashlib
 import json
 import threading
-from collections.abc import Callable, Iterable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from contextlib import ContextDecorator
 from dataclasses import dataclass
 from operator import itemgetter
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.canonical import canonical_entry
@@ -172,6 +172,8 @@ class FlowDocument:
 
     _aliases: Mapping[str, str] = MappingProxyType({})
     _label_types: Registry | None = None  # the types that label its nodes, if not the installed
+    _labels_of: ClassVar[Callable[[Entry, Registry | None], Collection[str]]]
+    """Returns a node's labels. `registry` sets it, because it needs this module and the types."""
     """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
 
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
@@ -278,12 +280,9 @@ class FlowDocument:
 
     def _labeled(self, label: str) -> list[Entry]:
         """Return the nodes that the canvas shows with this label."""
-        from vgd_kernel.model.catalog.labels import labels_of
-        from vgd_kernel.model.registry import installed
-
-        types = getattr(self, "registry", None) or self._label_types or installed()
+        types = getattr(self, "registry", None) or self._label_types
         nodes = (entry for entry in self._entries.values() if "wires" in entry)
-        return [entry for entry in nodes if label in labels_of(entry, types.get(entry["type"]))]
+        return [entry for entry in nodes if label in FlowDocument._labels_of(entry, types)]
 
     def _some_ids(self) -> str:
         ids = [f'"{id}"' for id in self._entries]

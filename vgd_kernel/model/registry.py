@@ -23,7 +23,7 @@ from typing import Any
 
 from vgd_kernel.feature import part_names
 from vgd_kernel.model.catalog.community import GuestTypes, Host, RunView
-from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model.catalog.labels import labels_of, reported_name
 from vgd_kernel.model.catalog.type_names import (
     BUILTIN_PACKAGE,
     BUILTIN_PREFIX,
@@ -34,7 +34,7 @@ from vgd_kernel.model.catalog.type_names import (
 )
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import Node, Role
 from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
@@ -436,6 +436,13 @@ def has_role(entry: Mapping[str, Any], role: Role) -> bool:
 def entry_name(entry: Mapping[str, Any]) -> str:
     """Return the name of a node in messages, which is its label on the canvas."""
     return reported_name(entry, installed().get(str(entry["type"])))
+
+
+def _entry_labels(entry: Entry, registry: Registry | None) -> set[str]:
+    return labels_of(entry, (registry or installed()).get(str(entry["type"])))
+
+
+FlowDocument._labels_of = _entry_labels
 
 
 def mention(entry: Mapping[str, Any]) -> str:

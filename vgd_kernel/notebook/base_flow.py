@@ -48,7 +48,6 @@ from vgd_kernel.notebook.drawn.notebook import (
 )
 from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
-from vgd_kernel.notebook.node_methods import unless_node_type
 from vgd_kernel.notebook.node_ref import (
     Gathered,
     NodeLike,
@@ -56,6 +55,7 @@ from vgd_kernel.notebook.node_ref import (
     check_names,
     check_ports,
     function_code,
+    unless_node_type,
 )
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
 from vgd_kernel.services.revisions import FlowRevision

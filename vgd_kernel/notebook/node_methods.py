@@ -13,7 +13,7 @@ import os
 import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import free_position, start_behind
@@ -46,7 +46,7 @@ from vgd_kernel.model.catalog.type_names import PYTHON_TYPES, builtin_type
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
-from vgd_kernel.notebook.cells.recorder import Call, MethodT
+from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.dependencies import is_langchain_tool
 
 if TYPE_CHECKING:
@@ -220,28 +220,6 @@ def with_waiting(signature: Signature, arguments: Mapping[str, Any]) -> dict[str
             "argument, or use flow.gather()."
         )
     return {name: True, **arguments}
-
-
-class _UnlessNodeType:
-    """The descriptor of `unless_node_type`."""
-
-    def __init__(self, method: Callable[..., Any]) -> None:
-        self.__func__ = method
-
-    def __get__(self, receiver: Flow | NodeRef | None, owner: type | None = None) -> Any:
-        from vgd_kernel.notebook.node_ref import NodeRef
-
-        name = self.__func__.__name__
-        if receiver is not None:
-            flow = receiver.flow if isinstance(receiver, NodeRef) else receiver
-            if (node_type := foreign_type_of_method(flow.registry, name)) is not None:
-                return node_method(receiver, name, node_type, NodeRef)
-        return self.__func__.__get__(receiver, owner)
-
-
-def unless_node_type(method: MethodT) -> MethodT:
-    """Let a user's node type keep its method name, which a later release gave to a built-in one."""
-    return cast("MethodT", _UnlessNodeType(method))
 
 
 def _routine(name: str, function: Callable[..., Any]) -> Any:

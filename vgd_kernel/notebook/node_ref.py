@@ -8,10 +8,11 @@ import re
 import warnings
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.model import Node
 from vgd_kernel.model.builder.core_sugar import SUGAR
+from vgd_kernel.model.builder.names import foreign_type_of_method
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.catalog.type_names import builtin_type
@@ -20,7 +21,7 @@ from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import entry_name, mention
 from vgd_kernel.notebook import node_methods
-from vgd_kernel.notebook.cells.recorder import recorded
+from vgd_kernel.notebook.cells.recorder import MethodT, recorded
 from vgd_kernel.notebook.dependencies import Dependencies, namespace_of, refused, whole_source_of
 
 if TYPE_CHECKING:
@@ -31,6 +32,26 @@ else:
 
 NodeLike = Node | str | Callable[..., Any]
 """Anything that can be added to a flow: a node config, a type name or a function."""
+
+
+class _UnlessNodeType:
+    """The descriptor of `unless_node_type`."""
+
+    def __init__(self, method: Callable[..., Any]) -> None:
+        self.__func__ = method
+
+    def __get__(self, receiver: Flow | NodeRef | None, owner: type | None = None) -> Any:
+        name = self.__func__.__name__
+        if receiver is not None:
+            flow = receiver.flow if isinstance(receiver, NodeRef) else receiver
+            if (node_type := foreign_type_of_method(flow.registry, name)) is not None:
+                return node_methods.node_method(receiver, name, node_type, NodeRef)
+        return self.__func__.__get__(receiver, owner)
+
+
+def unless_node_type(method: MethodT) -> MethodT:
+    """Let a user's node type keep its method name, which a later release gave to a built-in one."""
+    return cast("MethodT", _UnlessNodeType(method))
 
 
 class _Chain(OutputMethods):
@@ -164,7 +185,7 @@ class NodeRef(_Chain, NodeId):
         """Remove the node and its wires."""
         self.flow.remove(self.id)
 
-    @node_methods.unless_node_type
+    @unless_node_type
     def output(self, **options: Any) -> Any:
         """Return the node's result, and run the steps that lead to it if it has none yet.
 

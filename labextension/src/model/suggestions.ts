@@ -17,7 +17,7 @@ const STARTS = names('read table, inject, http in, notebook, sql, chat in, load,
 const NEXT: Readonly<Record<string, readonly string[]>> = {
   table: names(`filter rows, group rows, plot, report, add column, clean table, unique rows,
     sort rows, select columns, join tables, write table, pivot table, dates and texts, append tables,
-    check table, resample, window, sql, python`),
+    check table, resample, window, sql, pipe, python`),
   chart: names('report, send email, notify, debug'),
   report: names('send email, notify, http response, file'),
   string: names('chat, prompt, classify, structured output, template, json, csv, split, file'),

@@ -39,9 +39,9 @@ from vgd_kernel.engine.scheduling.scheduler import CHUNK, Scheduler
 from vgd_kernel.engine.scheduling.streams import MessageStream
 from vgd_kernel.engine.scheduling.timers import run_timer
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_error
+from vgd_kernel.model.checks.step_settings import refused_setting, waiting_graph_steps
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
-from vgd_kernel.model.document.step_settings import refused_setting, waiting_graph_steps
 from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
 from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.message import UNDEFINED, Message

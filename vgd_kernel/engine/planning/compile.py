@@ -20,17 +20,13 @@ from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.secrets import conceal_in_code
+from vgd_kernel.model.checks.step_settings import step_problems
 from vgd_kernel.model.checks.validation import missing_target, unknown_type
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, Expanded, expand
 from vgd_kernel.model.document.first_steps import first_steps
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.queue_limits import check_limits
-from vgd_kernel.model.document.step_settings import (
-    NO_SETTINGS,
-    StepSettings,
-    step_problems,
-    step_settings,
-)
+from vgd_kernel.model.document.step_settings import NO_SETTINGS, StepSettings, step_settings
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument

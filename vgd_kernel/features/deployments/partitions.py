@@ -23,11 +23,12 @@ from vgd_kernel.features.deployments.partition_map import (
     with_ends_marked,
 )
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
+from vgd_kernel.model.checks.step_settings import refused_setting
 from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.partial_runs import nodes_of
-from vgd_kernel.model.document.step_settings import refused_setting, stored_step_settings
+from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachable
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument

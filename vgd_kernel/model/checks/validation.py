@@ -25,6 +25,7 @@ from vgd_kernel.model.checks.connections import (
 from vgd_kernel.model.checks.ignored_fields import check_input_orders, ignored_fields
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
+from vgd_kernel.model.checks.step_settings import step_problems, waiting_graph_steps
 from vgd_kernel.model.checks.view import View, make_problem
 from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases
@@ -32,7 +33,6 @@ from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance, expan
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.pins import check_pins
 from vgd_kernel.model.document.queue_limits import check_limits
-from vgd_kernel.model.document.step_settings import step_problems, waiting_graph_steps
 from vgd_kernel.model.document.wiring import is_structural, wires_of
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
 from vgd_kernel.model.flow import FlowDocument
