@@ -268,6 +268,16 @@ def test_a_step_without_a_time_limit_ends_with_the_command(tmp_path, end):
     assert process.returncode == 0
 
 
+@pytest.mark.starts("python")
+def test_an_idle_batch_says_how_to_end_the_command(flow):
+    program = "from vgd_kernel.cli.start import start; start()"
+    command = [sys.executable, "-c", program, "run", str(flow)]
+    with subprocess.Popen(command, stderr=subprocess.PIPE) as process:
+        line = next(line for line in process.stderr if b"idle" in line)
+        process.terminate()
+    assert b"use --until-idle to exit" in line
+
+
 def test_a_message_that_cannot_be_serialised_is_an_error_that_names_node_and_path(
     flow: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -112,6 +112,7 @@ def test_a_cell_shows_the_failed_step_and_only_the_users_frames(flow, start, run
     shown = "\n".join(raised.value._render_traceback_())
     assert 'node "fetch": JSONDecodeError' in shown
     assert shown.index('return {"payload": parse("{")}') < shown.index("return json.loads(text)")
+    assert ", in fetch\n" in shown
     assert "start(flow)" in shown
     assert "vgd_kernel" not in shown
     assert "decoder.py" not in shown

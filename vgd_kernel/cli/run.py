@@ -254,11 +254,20 @@ async def _until_idle(flow_run: Run) -> None:
     await flow_run.idle()
 
 
+async def _explain_waiting(flow_run: Run, stopped: asyncio.Event) -> None:
+    """Say why the command does not exit once a batch has nothing left to do."""
+    await _until_idle(flow_run)
+    say("vgd: The flow is idle. Press Ctrl+C to stop, or use --until-idle to exit.", error=True)
+    await stopped.wait()
+
+
 async def _wait(flow_run: Run, stopped: asyncio.Event, arguments: argparse.Namespace) -> None:
     """Wait for a signal, for the time limit, or (when asked to) until the run is idle."""
     ends: list[asyncio.Task[Any]] = [asyncio.create_task(stopped.wait())]
     if arguments.until_idle:
         ends.append(asyncio.create_task(_until_idle(flow_run)))
+    elif arguments.timeout is None and flow_run.is_batch:
+        ends.append(asyncio.create_task(_explain_waiting(flow_run, stopped)))
     # a step that blocks the loop also delays the loop's own timeout
     timer = threading.Timer(arguments.timeout or 0, flow_run.cancel_step)
     if arguments.timeout is not None:

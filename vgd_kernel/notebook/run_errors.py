@@ -47,7 +47,10 @@ def with_traceback_of(
     code = str(entry.get("code") or "").splitlines()
     lines = ["Traceback of the step (most recent call last):"]
     for frame in frames:
-        lines.append(f'  File "{frame.filename}", line {frame.lineno}, in {frame.name}')
+        name = frame.name
+        if frame.filename.startswith(CODE) and name == "handle":  # as a node's code calls it
+            name = entry.get("name") or name
+        lines.append(f'  File "{frame.filename}", line {frame.lineno}, in {name}')
         source = frame.line
         if frame.filename.startswith(CODE) and 0 < (frame.lineno or 0) <= len(code):
             source = code[(frame.lineno or 0) - 1].strip()  # a node's code has no file

@@ -146,6 +146,8 @@ def _messages_to_replay(
         return None
     if data.errors:
         text = f'Step "{name}" failed: {data.errors[0].text}\n{_RUN_AGAIN}'
+        if entry.get("code"):
+            text += " If you have changed its function, run the cell that adds the step again."
         raise with_traceback_of(RunFailedError(text), earlier.error, entry)
     raise FlowError(
         f'Step "{name}" has already run, but its output was too large to retain. {_RUN_AGAIN}'
