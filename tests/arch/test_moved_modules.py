@@ -103,6 +103,7 @@ def test_all_names_of_an_old_package_can_be_imported_at_once():
     assert "AuditLog" in names
 
 
+@pytest.mark.exhaustive
 def test_every_renamed_name_in_the_table_exists():
     homes = {home for homes in moved().values() for home in homes}
     for home in filter(renamed, homes):

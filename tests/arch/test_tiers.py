@@ -84,6 +84,7 @@ INTEGRATION = {
 }
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("options", "expected", "message"),
     [

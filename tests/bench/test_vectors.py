@@ -2,7 +2,10 @@
 
 import json
 
+import pytest
 from vectors.command import measure_vectors
+
+pytestmark = pytest.mark.exhaustive
 
 
 def test_the_store_finds_the_true_neighbours_with_and_without_filters(tmp_path, capsys):

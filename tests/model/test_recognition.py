@@ -111,6 +111,7 @@ def test_most_random_strings_are_found(length, alphabet):
     assert sum(bool(secret_values(made_up(length, seed, alphabet))) for seed in range(200)) >= 180
 
 
+@pytest.mark.exhaustive
 def test_the_guide_the_starters_and_node_reds_cases_raise_no_false_alarm():
     flows = {name: each.nodes for name, each in starters().items()}
     for file in (ROOT / "tests/nodered").glob("*/*.json"):

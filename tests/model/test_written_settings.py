@@ -9,6 +9,8 @@ from vgd_kernel.model.checks.ignored_fields import ignored_fields
 from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.errors import NodeConfigError
 
+pytestmark = pytest.mark.exhaustive
+
 TYPES = installed().classes
 OWN = [name for name, cls in TYPES.items() if not cls.follows_node_red()]
 ODD_VALUES = ("no such value", "false", -7.5, ["x"], {"x": [1]})

@@ -21,6 +21,8 @@ from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 
+pytestmark = pytest.mark.exhaustive
+
 VALUES: tuple[Any, ...] = (
     None, True, 0, 1.5, -1, 2.0**70, math.nan, math.inf, "", "text", "{bad", "\ud800", "a\0b",
     b"", b"\xff\x00", [], [1, None, "a"], {}, {"a": {"b": [None]}}, {"length": 3},

@@ -6,6 +6,8 @@ from drawing import Hand
 from vgd_kernel import Flow
 from vgd_kernel.services.pins import write_pin
 
+pytestmark = pytest.mark.exhaustive
+
 
 def build():
     flow = Flow("pins")

@@ -10,6 +10,8 @@ from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.revisions.wires import wires_in
 
+pytestmark = pytest.mark.exhaustive
+
 
 def cell(*chains):
     """A cell that builds chains such as "a b c". In "a:1 b", b is on the second output of a."""

@@ -8,6 +8,8 @@ from vgd_kernel import Flow
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import CallError, FlowError, UnknownNodeError
 
+pytestmark = pytest.mark.exhaustive
+
 NEVER_S = 3600
 BROKEN = "import no_such_module\ndef handle(msg):\n    return msg"
 

@@ -10,6 +10,8 @@ from vgd_kernel import Flow, msg
 from vgd_kernel.model import function_node
 from vgd_kernel.model.errors import CallError, UnknownNodeError
 
+pytestmark = pytest.mark.exhaustive
+
 
 def test_a_node_can_be_passed_instead_of_its_name():
     flow = Flow()

@@ -69,7 +69,7 @@ GROUPS = {
         "tests": 2,
     },
     "integration": {
-        "tests/features": 2,
+        "tests/features": 3,
         SHARED_PAGE: 3,
         "tests/integration": 4,
         "tests/integration/test_notebooks.py": 1,

@@ -15,6 +15,10 @@ NOW = 1_790_000_000.0
 
 
 def since(first: int) -> pytest.MarkDecorator:
-    """Run a test with the fixture ``stored`` of this format and of every later one."""
-    numbers = [number for number in VERSIONS if number >= first]
+    """Run a test with the fixture ``stored`` of this format and of every later one.
+
+    The unit tier has the oldest of them, which takes the most migrations.
+    """
+    later = [number for number in VERSIONS if number > first]
+    numbers = [first, *(pytest.param(number, marks=pytest.mark.exhaustive) for number in later)]
     return pytest.mark.parametrize("stored", numbers, indirect=True, ids="format-{}".format)

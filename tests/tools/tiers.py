@@ -120,11 +120,13 @@ def may_have_unit_tests(file):
 
 def _file_marks(source):
     """Return the marks that are written in a file's ``pytestmark``, without their arguments."""
-    if "\npytestmark = " not in source:
+    before, assignment, after = source.rpartition("\npytestmark = ")
+    if not assignment:
         return []
+    paragraph = after.partition("\n\n")[0]  # parsing the tests too would delay the first result
     try:
-        statements = ast.parse(source).body
-    except SyntaxError:  # pytest reports it
+        statements = ast.parse(before + assignment + paragraph).body
+    except SyntaxError:  # when in doubt, the file is collected
         return []
     marks = []
     for statement in statements:

@@ -13,6 +13,8 @@ from vgd_kernel.engine.state.stale_locks import release_stale_locks
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.services.contexts.persistence import FilePersister
 
+pytestmark = pytest.mark.exhaustive
+
 TAKE = "if (flow.get('k')) return; flow.set('k', true);"
 FREE = "flow.set('k', false);"
 TIMER = f"setTimeout(() => {{ {FREE} }}, 9);"

@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 
 class Plant:

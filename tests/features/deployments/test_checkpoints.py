@@ -164,6 +164,7 @@ HOLDERS = {
 }
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("kind", HOLDERS)
 @pytest.mark.parametrize("event", ["crash", "restart", "change"])
 async def test_a_delay_keeps_its_messages(worker, kind, event):
@@ -180,6 +181,7 @@ async def test_a_delay_keeps_its_messages(worker, kind, event):
     assert payloads() == [1, 2, 3, 4]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("node", "expected"),
     [
@@ -198,6 +200,7 @@ async def test_an_incomplete_group_survives_a_crash(worker, node, expected):
     assert payloads() == expected
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("source", ["acknowledged", "plain", "http", "http beside acknowledged"])
 @pytest.mark.parametrize(
     ("node", "last", "expected"),
@@ -309,6 +312,7 @@ async def test_a_held_table_survives_a_crash(worker):
     pd.testing.assert_frame_equal(Sink.got[0]["table"], table)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("crash", [True, False])
 @pytest.mark.parametrize("make", [object, lambda: bytes(17 * 2**20)])
 async def test_a_held_message_that_cannot_be_stored_is_a_counted_loss(worker, make, crash):
@@ -450,6 +454,7 @@ async def test_failed_and_orphaned_messages_are_dead_letters_that_survive_a_cras
     assert "ZeroDivisionError" in why_failed
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_hooked", [False, True])
 @pytest.mark.parametrize("others", [0, 3])
 @pytest.mark.parametrize(
@@ -499,6 +504,7 @@ async def test_a_message_that_is_in_work_at_each_crash_becomes_a_dead_letter(wor
     assert "crashed 3 times" in reason
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("before", [("slow", {}), ("change", {"rules": []})])
 async def test_a_stored_message_that_kills_its_worker_at_once_is_the_only_dead_letter(
     worker, before
@@ -543,6 +549,7 @@ async def crashes_of_backlog(worker, backlog):
     return None
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     ("backlog", "most"), [([*range(300), "poison"], 3), (["poison", 1, "venom"], 5)]
 )
@@ -558,6 +565,7 @@ async def test_a_replay_that_runs_out_of_time_blames_no_other_message(worker, mo
     assert [payload for payload, _ in await worker.dead_letters()] == ["poison"]
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize(
     "node",
     [

@@ -13,6 +13,8 @@ from vgd_kernel.features.healing.monitor import ask_replica
 from vgd_kernel.features.healing.state_machine import Round
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 KINDS = ("context", "state", "memory", "messages", "run")
 ALL, RESTART = set(KINDS), {"memory", "messages", "run"}
 FULL = Facts({"plant": {"n": Holding(["n"], *([kind] for kind in KINDS))}}, changed={"n"})

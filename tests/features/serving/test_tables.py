@@ -25,6 +25,8 @@ from vgd_kernel.features.serving.service import RegisteredModels
 from vgd_kernel.features.serving.sklearn_model import SklearnModel, saved
 from vgd_kernel.testing import run_node
 
+pytestmark = pytest.mark.exhaustive
+
 TABLE = pd.DataFrame({"plan": ["basic", "pro", np.nan, "pro"] * 5, "age": [1, 2, 3, np.nan] * 5})
 LABELS = ["stays", "stays", "leaves", "stays"] * 5
 

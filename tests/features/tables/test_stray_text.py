@@ -8,6 +8,8 @@ from patience import PATIENCE_S
 
 from vgd_kernel import Flow, col
 
+pytestmark = pytest.mark.exhaustive
+
 SALES = "invoice;amount\n11;1.200,50\n12;open\nC13;9,50\n14;\n"
 
 

@@ -10,6 +10,8 @@ from fallbacks import use_posted_v8
 
 from vgd_kernel import Flow
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture(autouse=True)
 def in_the_isolate(monkeypatch):

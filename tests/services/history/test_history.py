@@ -182,6 +182,7 @@ async def test_a_dead_letter_counts_as_one_error(tmp_path):
     assert (stored["uncaught"], len(stored["errors"])) == (1, 1)
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("max_mb", [100, 1])
 async def test_the_offending_row_is_in_the_input_however_far_down(run, tmp_path, max_mb):
     (tmp_path / "sales.csv").write_text(sales(60_000, bad_row=50_000))

@@ -204,6 +204,7 @@ def test_texts_cross_unharmed(isolate: JavaScript, text: str) -> None:
     assert isolate.enter(text.encode()).decode() == text
 
 
+@pytest.mark.exhaustive
 def test_many_calls_leave_nothing_behind(isolate: JavaScript) -> None:
     isolate.evaluate("__host.enter = text => text + text")
     text = b"x" * 1_000_000

@@ -7,6 +7,7 @@ import base64
 import contextlib
 import json
 
+import pytest
 from counterparts import calling, error_of, result_of, serving
 from mcp import types
 from mcp.server import MCPServer
@@ -15,6 +16,8 @@ from model_server import Call, ModelServer
 from ports import free_port
 from starlette.responses import Response
 from waiting import wait_until
+
+pytestmark = pytest.mark.exhaustive
 
 PNG = base64.b64encode(b"\x89PNG....").decode()
 

@@ -21,6 +21,8 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 from vgd_kernel.notebook.dependencies import Literals, NoLiteralError
 
+pytestmark = pytest.mark.exhaustive
+
 
 def value(message: str):
     import io

@@ -13,6 +13,8 @@ from vgd_kernel.features.ai.models import failures
 from vgd_kernel.features.ai.nodes.agent import AgentLoopError, check_progress
 from vgd_kernel.model.errors import NodeConfigError
 
+pytestmark = pytest.mark.exhaustive
+
 ADA = {"caller": "ada", "session": "ada-1", "filter": {"owner": "ada"}, "tenant": "north"}
 
 

@@ -21,6 +21,8 @@ from vgd_kernel.equipment import runtime_services
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 
+pytestmark = pytest.mark.exhaustive
+
 
 def refund(order: str, amount: int):
     """Pays money back."""

@@ -28,6 +28,7 @@ def judge(goal, slices, *, past=(), is_keyed=False, is_over=False, former=None):
     return check
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("strategy", ["canary", "judged"])
 def test_at_most_one_in_a_hundred_rollouts_without_a_difference_is_rolled_back(strategy):
     rng = random.Random(1)

@@ -49,6 +49,7 @@ async def test_a_deployment_runs_on_if_its_context_cannot_be_cleared(call, echo,
     assert (await call("GET", NAME, name="plant"))["desired"] == "running"
 
 
+@pytest.mark.exhaustive
 @pytest.mark.parametrize("is_stopped", [False, True])
 @pytest.mark.parametrize(
     ("keys", "counts", "unknown"),

@@ -21,6 +21,8 @@ from vgd_kernel.features.documents.reading import ocr, office
 from vgd_kernel.features.documents.reading.reader import Reader
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 OOXML = "http://schemas.openxmlformats.org"
 SPACES = (
     f'xmlns:w="{OOXML}/wordprocessingml/2006/main" xmlns:m="{OOXML}/officeDocument/2006/math" '

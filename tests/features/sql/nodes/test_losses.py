@@ -22,6 +22,8 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     to_arrow,
 )
 
+pytestmark = pytest.mark.exhaustive
+
 LONG = Decimal("12345678901234567.89")
 FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
 

@@ -56,6 +56,7 @@ def add(expression):
     return AddColumn(column="x", mode="expression", expression=expression)
 
 
+@pytest.mark.exhaustive
 @every_typing
 def test_sql_conditions_select_the_rows_that_sql_does(table):
     for condition in (

@@ -20,6 +20,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.testing import run_node
 
+pytestmark = pytest.mark.exhaustive
+
 ID = 1234567890123456789
 LONG = ["12345678901234567888", "12345678901234567889"]
 

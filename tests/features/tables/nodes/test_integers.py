@@ -8,6 +8,8 @@ from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.preview import Arrival
 from vgd_kernel.model import installed
 
+pytestmark = pytest.mark.exhaustive
+
 BIG = 5 * 10**18
 TABLE = pd.DataFrame(
     {

@@ -22,6 +22,8 @@ from vgd_kernel.features.tables.nodes.unique_rows import UniqueRows
 from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan import lowering
 
+pytestmark = pytest.mark.exhaustive
+
 PADDED, SHORT = "n,fw\n1,3.10\n2,3.20\n", "n,fw\n1,3.1\n2,3.2\n"
 TEXTS = pd.DataFrame({"fw": ["3.1", "3.10"], "other": ["3.20", "3.100"]})
 JOIN = JoinTables(keys=[{"column": "fw"}])

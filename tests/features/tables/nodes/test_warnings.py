@@ -20,6 +20,8 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import installed
 
+pytestmark = pytest.mark.exhaustive
+
 BERLIN = "Europe/Berlin"
 
 

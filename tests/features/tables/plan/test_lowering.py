@@ -21,6 +21,8 @@ from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import FieldError
 
+pytestmark = pytest.mark.exhaustive
+
 
 def add(expression):
     return AddColumn(column="x", mode="expression", expression=expression)

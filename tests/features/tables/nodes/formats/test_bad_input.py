@@ -18,6 +18,8 @@ from vgd_kernel.features.tables.nodes._formats.options import Options, Reading
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 DAY = pd.Timestamp("2024-03-04")
 
 

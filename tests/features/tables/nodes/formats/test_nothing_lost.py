@@ -22,6 +22,8 @@ from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 from vgd_kernel.features.tables.publishing import LocalPublishing
 
+pytestmark = pytest.mark.exhaustive
+
 
 def read(text: str, **options: Any) -> Reading:
     return read_table(text.encode(), Options(**options))

@@ -24,6 +24,8 @@ from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 DAY = pd.Timestamp("2024-01-31").as_unit("us")
 ROWS = pd.DataFrame({"shop": ["=A", "<ö>"], "day": DAY, "n": [1.5, 2]})
 
