@@ -45,7 +45,7 @@ from vgd_kernel.engine.folder_modules import (
     reload,
     separate_joblib,
 )
-from vgd_kernel.engine.shared_modules import shared_modules
+from vgd_kernel.engine.shared_modules import LoadedModules, shared_modules
 from vgd_kernel.model.errors import FlowError, Problem
 from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import patches, posix, thread_directory
@@ -451,10 +451,12 @@ class RunFolder:
             shared_modules(self.path).refresh(self.warn)
         anchor_relative_entries(Path(self._outside))
         own = {self.path} if self._is_shared else {self.path, *self.former}
-        for entry in sys.path if self._prints_warnings else ():
-            place = Path(self._outside, entry)  # not resolved, like the paths of its modules
-            if place.resolve() not in own and not is_installation(str(place)):
-                shared_modules(place).warn_of_edits(self.warn)
+        if self._prints_warnings:
+            loaded = LoadedModules()
+            for entry in sys.path:
+                place = Path(self._outside, entry)  # not resolved, like the paths of its modules
+                if place.resolve() not in own and not is_installation(str(place)):
+                    shared_modules(place).warn_of_edits(loaded, self.warn)
         if loop.get_task_factory() is None:
             loop.set_task_factory(_create_task)
             loop.set_default_executor(_Executor(thread_name_prefix="asyncio"))

@@ -26,7 +26,7 @@ from pathlib import Path
 from types import ModuleType
 from typing import Any
 
-from vgd_kernel.engine.shared_modules import imported_from, stamp_of
+from vgd_kernel.engine.shared_modules import LoadedModules, stamp_of
 from vgd_kernel.model.runtime.folders import NO_FOLDER, current
 from vgd_kernel.system import patches, thread_directory
 
@@ -212,8 +212,9 @@ class FolderModules:
         self._stamps: dict[Path, tuple[int, int] | None] = {}
         self.builtins = {**vars(builtins), "__import__": self._import}
         on_path = filter(self.search_path.is_in_project, map(Path, self.search_path.of_process()))
+        loaded = LoadedModules()
         for other in {*folders[1:], *on_path}:  # the user may have imported a module of that name
-            for name in imported_from(other):
+            for name in loaded.imported_from(other):
                 if any(stamp_of(folders[0] / (name.partition(".")[0] + s)) for s in ("", ".py")):
                     aliases.publish(name)
 

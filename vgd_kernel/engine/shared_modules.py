@@ -29,23 +29,32 @@ def stamp_of(file: Path) -> tuple[int, int] | None:
     return status.st_mtime_ns, status.st_size
 
 
-def imported_from(folder: Path) -> dict[str, Path]:
-    """Return the files of the modules in `sys.modules` that were found in a folder.
+class LoadedModules:
+    """The modules that `sys.modules` has now, by their top-level packages.
 
-    Each start of a run asks this of every folder on `sys.path`, and libraries bring thousands of
-    modules. So a package that is entirely elsewhere is skipped as a whole.
+    Each start of a run asks for those of every folder on `sys.path`, and libraries bring thousands
+    of modules. So a package that is entirely elsewhere is skipped as a whole.
     """
-    prefix = f"{folder}{os.sep}"
-    files = {}
-    for top, names in _by_top_level(tuple(sys.modules)).items():
-        own = (f"{prefix}{top}.py", f"{prefix}{top}{os.sep}")
-        if top in ("vgd_kernel", "__main__") or _is_entirely_outside(top, own):
-            continue
-        for name in names:
-            file = _variables_of(name).get("__file__")
-            if isinstance(file, str) and file.startswith(own):
-                files[name] = Path(file)
-    return files
+
+    def __init__(self) -> None:
+        self._names = _by_top_level(tuple(sys.modules))
+        self._locations = {top: _only_location(top) for top in self._names}
+
+    def imported_from(self, folder: Path) -> dict[str, Path]:
+        """Return the files of the modules that were found in a folder."""
+        prefix = f"{folder}{os.sep}"
+        files = {}
+        for top, location in self._locations.items():
+            if top in ("vgd_kernel", "__main__") or (location and not location.startswith(prefix)):
+                continue
+            own = (f"{prefix}{top}.py", f"{prefix}{top}{os.sep}")
+            if location and not location.startswith(own):  # such as in the folder's .venv
+                continue
+            for name in self._names[top]:
+                file = _variables_of(name).get("__file__")
+                if isinstance(file, str) and file.startswith(own):
+                    files[name] = Path(file)
+        return files
 
 
 @lru_cache(maxsize=1)
@@ -56,11 +65,12 @@ def _by_top_level(names: tuple[str, ...]) -> dict[str, list[str]]:
     return groups
 
 
-def _is_entirely_outside(top: str, prefixes: tuple[str, ...]) -> bool:
+def _only_location(top: str) -> str | None:
+    """Return a top-level module's file, or None if its submodules may be somewhere else."""
     variables = _variables_of(top)
     file, folders = variables.get("__file__"), variables.get("__path__", [])
     is_in_one_place = type(folders) is list and len(folders) <= 1  # unlike a namespace package
-    return is_in_one_place and isinstance(file, str) and not file.startswith(prefixes)
+    return file if is_in_one_place and isinstance(file, str) else None
 
 
 def _variables_of(name: str) -> Mapping[str, object]:
@@ -82,13 +92,16 @@ class SharedModules:
         """Remember the modules that a node has just imported."""
         if len(sys.modules) != self._count:
             self._count = len(sys.modules)
-            for name, file in imported_from(self._folder).items():
-                if name not in self._seen and not _is_newer_than_bytecode(file):
-                    self._seen[name] = _spec_of(name), time.time()
+            self._remember(LoadedModules().imported_from(self._folder))
+
+    def _remember(self, files: Mapping[str, Path]) -> None:
+        for name, file in files.items():
+            if name not in self._seen and not _is_newer_than_bytecode(file):
+                self._seen[name] = _spec_of(name), time.time()
 
     def refresh(self, warn: Callable[[str], None]) -> None:
         """Have the modules that changed since their import, and their importers, loaded again."""
-        files = imported_from(self._folder)
+        files = LoadedModules().imported_from(self._folder)
         edited = [file for name, file in files.items() if self._is_edited(name, file, warn)]
         # bytecode misses an edit within the same second, also in a node's process
         for file in {*edited, *filter(_is_newer_than_bytecode, self._folder.glob("*.py"))}:
@@ -111,15 +124,16 @@ class SharedModules:
         self._seen, self._count = {}, 0
         self.note_imports()
 
-    def warn_of_edits(self, warn: Callable[[str], None]) -> None:
+    def warn_of_edits(self, loaded: LoadedModules, warn: Callable[[str], None]) -> None:
         """Name the edited modules of a folder that is not the flow's; they stay as they are."""
-        for name, file in imported_from(self._folder).items():
+        files = loaded.imported_from(self._folder)
+        for name, file in files.items():
             if self._is_edited(name, file, warn):
                 warn(
                     f"{file} has changed since it was imported, so the flow gets the old code. "
                     f"Run: import importlib, {name}; importlib.reload({name})"
                 )
-        self.note_imports()
+        self._remember(files)
 
     def _warn_of_importers(self, files: Mapping[str, Path], warn: Callable[[str], None]) -> None:
         """Name the importers of modules that the user or ``%autoreload`` has reloaded."""
