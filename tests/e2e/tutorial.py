@@ -130,7 +130,7 @@ class Tutorial:
         choose(self.page, "Kernel", "Restart Kernel and Run All Cells…")
         self.page.locator(".jp-Dialog .jp-mod-accept").click()
         expect(cells.first).to_have_attribute("data-begun", "true")
-        for index in range(cells.count()):
+        for index in range(self.position + 1):  # Shift+Enter may have added an empty last cell
             wait_for_cell(self.page, index, CELL_TIMEOUT_S)
             assert self.page.evaluate(ERRORS) == []
 
