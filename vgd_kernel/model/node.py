@@ -57,7 +57,7 @@ if TYPE_CHECKING:
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
-    "graph", "step output", "runs notebook", "combines inputs",
+    "graph", "step output", "runs notebook", "combines inputs", "python code",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -74,6 +74,7 @@ Role = Literal[
 - ``step output``: it hands what the node in its field ``step`` sends to that node's graph.
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 - ``combines inputs``: it makes one result of what arrives on several wires.
+- ``python code``: its field ``code`` is Python code that defines ``handle`` or is its body.
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

@@ -42,7 +42,6 @@ from vgd_kernel.model.builder.symbols import (
     call_code,
     literal,
 )
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES, builtin_type
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
@@ -358,7 +357,7 @@ def _resolve(
         elif refers_to == "function" and not isinstance(value, str):
             is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
             raw = flow._raw(value, {}) if is_code else {}
-            if raw.get("type") == "python" and builtin_type(signature.cls) in PYTHON_TYPES:
+            if raw.get("type") == "python" and "python code" in signature.cls.spec.roles:
                 raw = signature.defaults | {k: v for k, v in raw.items() if k in signature.defaults}
             elif raw.get("type") != flow._type_name(signature.cls):
                 raise NodeArgumentError(

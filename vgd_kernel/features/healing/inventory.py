@@ -20,7 +20,6 @@ from vgd_kernel.model.python.syntax import parse_python
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
     from vgd_kernel.engine.planning.compile import NodePlan
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
 
 _JS_ASSIGNED = re.compile(r"(?<![.\w$])([A-Za-z_$][\w$]*)\s*(?:[-+*/|&?]{0,2}=(?![=>])|\+\+|--)")
 _JS_DECLARED = re.compile(r"(?:\b(?:let|const|var)\s+|[,({]\s*)([A-Za-z_$][\w$]*)")
@@ -109,11 +108,12 @@ def _node_and_containers(run: Run, id: str) -> Iterator[str]:
 def _in_memory(plan: NodePlan, node: str) -> Iterator[str]:
     """Yield what a node may have outside of its context and state."""
     entry, kind = plan.entry, plan.builtin_type
+    has_python_code = plan.config is not None and "python code" in plan.config.spec.roles
     if plan.config is not None and not kind:
         yield f"whatever {node} keeps in memory"  # the node of a package
-    elif kind in (*PYTHON_TYPES, "function"):
-        code = str(entry.get("code" if kind in PYTHON_TYPES else "func") or "")
-        is_python = kind in PYTHON_TYPES or entry.get("language") == "python"
+    elif has_python_code or kind == "function":
+        code = str(entry.get("code" if has_python_code else "func") or "")
+        is_python = has_python_code or entry.get("language") == "python"
         if names := sorted(set(_python_variables(code) if is_python else _js_variables(code))):
             yield f"the variables of {node} ({_listed(names)})"
         has_setup = _has_setup(code) if is_python else False

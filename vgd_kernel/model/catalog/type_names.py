@@ -16,9 +16,6 @@ BUILTIN_PREFIX = "vgd:"
 FLOW_WIDE = ("global-config", "python environment", "sandbox")
 """The config nodes that apply to the entire flow, although no node names them."""
 
-PYTHON_TYPES = ("python", "pipe")
-"""The types whose field ``code`` is Python code that defines ``handle`` or is its body."""
-
 RESERVED = frozenset({
     "catch", "comment", "complete", "debug", "function", "global-config", "http in", "http proxy",
     "http request", "http response", "inject", "job", "junction", "link call", "link in",

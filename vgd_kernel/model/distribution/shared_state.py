@@ -9,9 +9,8 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
 from vgd_kernel.model.document.wiring import is_structural
-from vgd_kernel.model.registry import canonical_type, installed
+from vgd_kernel.model.registry import canonical_type, has_role, installed
 
 Entry = Mapping[str, Any]
 
@@ -88,7 +87,7 @@ def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
             return f"reads its field {key} from the environment, so its dependencies are unknown"
         if (key in _CODE and _COMPUTED.search(text)) or "$eval" in text:
             return "computes names at run time, so its dependencies are unknown"
-    is_python = kind in PYTHON_TYPES or entry.get("language") == "python"
+    is_python = has_role(entry, "python code") or entry.get("language") == "python"
     for module in imported_modules(entry) if is_python else ():
         if module not in _STATELESS_MODULES:
             return f"imports {module}, where other nodes may store values"

@@ -6,9 +6,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Protocol
 
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.registry import has_role, has_type
 
 if TYPE_CHECKING:
     from vgd_kernel.model.context import Context
@@ -57,7 +56,8 @@ def declarations(entries: Iterable[Mapping[str, Any]]) -> Entries:
 
 def python_sources(entry: Mapping[str, Any]) -> list[str]:
     """Return the code of a node that runs in the environment; nothing for other nodes."""
-    if has_type(entry, *PYTHON_TYPES):
+    # the field is tested first, because asking for a role imports the entry's type
+    if has_type(entry, "python") or ("code" in entry and has_role(entry, "python code")):
         return [str(entry.get("code", ""))]
     if entry.get("language") == "python" and has_type(entry, "function"):
         return [str(entry.get(key, "")) for key in ("func", "initialize", "finalize")]

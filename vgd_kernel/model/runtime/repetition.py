@@ -1,15 +1,15 @@
 """Decides whether a node of a type can run a second time without harm."""
 
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES
 from vgd_kernel.model.node import BUILTIN_MODULES, Node
 
-_RUNS_CODE = frozenset({"function", "link call", *PYTHON_TYPES})
+_RUNS_CODE = frozenset({"function", "link call"})
 
 
 def only_computes(kind: type[Node]) -> bool:
     """Return whether a node only computes its output from its input."""
     spec = kind.spec
-    runs_code = spec.type in _RUNS_CODE or spec.category in ("ai", "agents", "network")
+    has_code = spec.type in _RUNS_CODE or "python code" in spec.roles
+    runs_code = has_code or spec.category in ("ai", "agents", "network")
     is_builtin = kind.__module__.startswith(BUILTIN_MODULES)
     return is_builtin and spec.reaches == "nothing" and not runs_code
 

@@ -36,7 +36,7 @@ from vgd_kernel.nodes.function._python_work import (
 
 
 class PythonCodeNode(Node):
-    """A node with the fields ``code`` and ``sandbox``, whose type is in `PYTHON_TYPES`."""
+    """A node with the fields ``code`` and ``sandbox``, and the role ``python code``."""
 
     if TYPE_CHECKING:  # subclasses declare the fields, with their own defaults and order
         code: str

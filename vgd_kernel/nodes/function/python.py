@@ -76,6 +76,7 @@ class Python(PythonCodeNode):
         icon="python",
         reaches="nothing",
         shares="nothing",
+        roles=("python code",),
         outputs=OutputsFrom("outputs"),
         tags=("code", "script", "function", "python script"),
     )

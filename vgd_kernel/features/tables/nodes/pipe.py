@@ -50,6 +50,7 @@ class Pipe(PythonCodeNode):
         "pipe",
         icon="python",
         shares="nothing",
+        roles=("python code",),
         tags=("apply", "custom", "transform", "own function", "udf"),
     )
 
