@@ -19,7 +19,7 @@ from contextlib import ContextDecorator
 from dataclasses import dataclass
 from operator import itemgetter
 from types import MappingProxyType
-from typing import TYPE_CHECKING, Any, Literal
+from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.canonical import canonical_entry
@@ -172,6 +172,8 @@ class FlowDocument:
 
     _aliases: Mapping[str, str] = MappingProxyType({})
     _label_types: Registry | None = None  # the types that label its nodes, if not the installed
+    _with_label: ClassVar[Callable[[list[Entry], str, Registry | None], list[Entry]]]
+    """Selects nodes by label. `registry` sets it, because it needs this module and the types."""
     """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
 
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
@@ -278,21 +280,9 @@ class FlowDocument:
 
     def _labeled(self, label: str) -> list[Entry]:
         """Return the nodes that the canvas shows with this label."""
-        from vgd_kernel.model.catalog.labels import labels_of, node_label
-        from vgd_kernel.model.catalog.summaries import node_lines
-        from vgd_kernel.model.registry import installed
-
-        types = getattr(self, "registry", None) or self._label_types or installed()
-        entries = self._entries.values()
-        nodes = [(entry, types.get(entry["type"])) for entry in entries if "wires" in entry]
-        if labeled := [entry for entry, cls in nodes if label in labels_of(entry, cls)]:
-            return labeled
-        # above a summary, the canvas may show the type's name instead of the label
-        return [
-            entry
-            for entry, cls in nodes
-            if label == node_lines(entry, cls, node_label(entry, cls))[0]
-        ]
+        types = getattr(self, "registry", None) or self._label_types
+        nodes = [entry for entry in self._entries.values() if "wires" in entry]
+        return FlowDocument._with_label(nodes, label, types)
 
     def _some_ids(self) -> str:
         ids = [f'"{id}"' for id in self._entries]

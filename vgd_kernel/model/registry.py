@@ -23,7 +23,8 @@ from typing import Any
 
 from vgd_kernel.feature import part_names
 from vgd_kernel.model.catalog.community import GuestTypes, Host, RunView
-from vgd_kernel.model.catalog.labels import reported_name
+from vgd_kernel.model.catalog.labels import labels_of, node_label, reported_name
+from vgd_kernel.model.catalog.summaries import node_lines
 from vgd_kernel.model.catalog.type_names import (
     BUILTIN_PACKAGE,
     BUILTIN_PREFIX,
@@ -34,7 +35,7 @@ from vgd_kernel.model.catalog.type_names import (
 )
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import Node, Role
 from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.security.confinement import SANDBOX_TYPE
@@ -436,6 +437,20 @@ def has_role(entry: Mapping[str, Any], role: Role) -> bool:
 def entry_name(entry: Mapping[str, Any]) -> str:
     """Return the name of a node in messages, which is its label on the canvas."""
     return reported_name(entry, installed().get(str(entry["type"])))
+
+
+def _with_label(entries: list[Entry], label: str, registry: Registry | None) -> list[Entry]:
+    """Return the nodes that the canvas shows with a label."""
+    nodes = [(entry, (registry or installed()).get(entry["type"])) for entry in entries]
+    if labeled := [entry for entry, cls in nodes if label in labels_of(entry, cls)]:
+        return labeled
+    # above a summary, the canvas may show the type's name instead of the label
+    return [
+        entry for entry, cls in nodes if label == node_lines(entry, cls, node_label(entry, cls))[0]
+    ]
+
+
+FlowDocument._with_label = _with_label
 
 
 def mention(entry: Mapping[str, Any]) -> str:

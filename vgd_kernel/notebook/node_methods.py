@@ -13,7 +13,7 @@ import os
 import textwrap
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import TYPE_CHECKING, Any, cast
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
 from vgd_kernel.model.builder.defaults import free_position, start_behind
@@ -42,11 +42,10 @@ from vgd_kernel.model.builder.symbols import (
     call_code,
     literal,
 )
-from vgd_kernel.model.catalog.type_names import PYTHON_TYPES, builtin_type
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import same
-from vgd_kernel.notebook.cells.recorder import Call, MethodT
+from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.dependencies import is_langchain_tool
 
 if TYPE_CHECKING:
@@ -222,28 +221,6 @@ def with_waiting(signature: Signature, arguments: Mapping[str, Any]) -> dict[str
     return {name: True, **arguments}
 
 
-class _UnlessNodeType:
-    """The descriptor of `unless_node_type`."""
-
-    def __init__(self, method: Callable[..., Any]) -> None:
-        self.__func__ = method
-
-    def __get__(self, receiver: Flow | NodeRef | None, owner: type | None = None) -> Any:
-        from vgd_kernel.notebook.node_ref import NodeRef
-
-        name = self.__func__.__name__
-        if receiver is not None:
-            flow = receiver.flow if isinstance(receiver, NodeRef) else receiver
-            if (node_type := foreign_type_of_method(flow.registry, name)) is not None:
-                return node_method(receiver, name, node_type, NodeRef)
-        return self.__func__.__get__(receiver, owner)
-
-
-def unless_node_type(method: MethodT) -> MethodT:
-    """Let a user's node type keep its method name, which a later release gave to a built-in one."""
-    return cast("MethodT", _UnlessNodeType(method))
-
-
 def _routine(name: str, function: Callable[..., Any]) -> Any:
     """Return an object that acts as a function, because Jedi ignores one that no class defines.
 
@@ -380,7 +357,7 @@ def _resolve(
         elif refers_to == "function" and not isinstance(value, str):
             is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
             raw = flow._raw(value, {}) if is_code else {}
-            if raw.get("type") == "python" and builtin_type(signature.cls) in PYTHON_TYPES:
+            if raw.get("type") == "python" and "python code" in signature.cls.spec.roles:
                 raw = signature.defaults | {k: v for k, v in raw.items() if k in signature.defaults}
             elif raw.get("type") != flow._type_name(signature.cls):
                 raise NodeArgumentError(
