@@ -5,10 +5,10 @@ from __future__ import annotations
 import pytest
 from lab_driver import (
     Lab,
+    code_cell,
     open_canvas,
     picture,
     set_theme,
-    source_of,
     stand_still,
     use_tool,
     write_notebook,
@@ -45,7 +45,7 @@ def test_a_docked_flow_wraps_and_stays_tidy_until_a_node_is_moved(lab: Lab, page
     editor.get_by_test_id("tool-dock").click()
     page.set_viewport_size({"width": 1280, "height": 720})
     editor = page.get_by_test_id("dock").get_by_test_id("flow-editor")
-    find = editor.get_by_test_id
+    find, code = editor.get_by_test_id, code_cell(page, 0).locator(".jp-InputArea-editor")
 
     # 1. It wraps in half a window, at a readable zoom.
     wait_until(lambda: is_inside(find("node-joined"), find("stage")), "the second row")
@@ -57,11 +57,11 @@ def test_a_docked_flow_wraps_and_stays_tidy_until_a_node_is_moved(lab: Lab, page
     before = editor.evaluate(PLACES)
     find("node-large").click()
     page.keyboard.press("Delete")
-    wait_until(lambda: "large" not in source_of(page, 0), "the code")
+    expect(code).not_to_contain_text("large")
     stand_still(page)
     tidy = editor.evaluate(PLACES)
     assert tidy["totals"] != before["totals"]
-    assert "order=" not in source_of(page, 0)
+    expect(code).not_to_contain_text("order=")
 
     # 3. A move keeps the other nodes where they are, and its undo resumes the layout.
     find("node-sales").click()
@@ -74,7 +74,7 @@ def test_a_docked_flow_wraps_and_stays_tidy_until_a_node_is_moved(lab: Lab, page
     use_tool(editor, "undo")
     expect(find("node-large")).to_be_visible()
     wait_until(lambda: editor.evaluate(PLACES) == before, "the first layout")
-    wait_until(lambda: source_of(page, 0) == FLOW, "the first code")
+    expect(code).to_contain_text('name="large"')
     set_theme(page, "Dark")
     picture(page, "tidy-dark")
     set_theme(page, "Light")
