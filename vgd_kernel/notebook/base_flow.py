@@ -821,7 +821,7 @@ class BaseFlow(FlowDocument):
         """Return whether the flow has nodes, and none of them listens or repeats."""
         from vgd_kernel.engine.planning.compile import compile_flow
 
-        plan = compile_flow(self, self.registry, os.environ)
+        plan = compile_flow(self, self.registry, {})
         return bool(plan.nodes) and plan.is_batch
 
     def _hand_out(self, run: LiveRun) -> None:

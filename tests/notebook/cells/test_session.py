@@ -161,7 +161,7 @@ def test_a_new_cell_names_a_node_as_its_code_does_after_a_restart(lab, id):
     view.finish(view.plan(base64.b64encode(view.doc.get_update(state)).decode()))
     flow.run(wait=True)
     data = flow.inspection.retention.node_data(id)
-    cell = cell_code(flow, "flow", data, id, data.outputs[0].messages[0], ())
+    cell = cell_code(flow, "flow", data, id, data.outputs[0].messages[0], (), flow.registry)
     expected = {"a1b2": 2, "change": 1}[id]
     lab.run(cell, "new")
     assert lab.names["change_output"] == expected
