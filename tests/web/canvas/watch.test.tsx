@@ -2,7 +2,7 @@ import { act, fireEvent, render, screen, waitFor } from '@testing-library/react'
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { FlowEditor, type CommandRunner } from '../../../labextension/src/canvas/FlowEditor.js';
 import type { Host } from '../../../labextension/src/canvas/host.js';
-import { readMessage } from '../../../labextension/src/canvas/watch/SendMessage.js';
+import { readMessage } from '../../../labextension/src/canvas/watch/readMessage.js';
 import { parseDebugger, parseReplayState } from '../../../labextension/src/model/debugger.js';
 import { FlowDoc } from '../../../labextension/src/model/flow.js';
 import { parseFrame } from '../../../labextension/src/model/frames.js';

@@ -1,18 +1,14 @@
 /** The dialog that sends a typed payload or a JSON message to a node. */
 
 import { useEffect, useRef, useState, type JSX } from 'react';
-import { isObject, textOf, type Entry, type Json, type JsonObject } from '../../model/entry.js';
-import { parseWithoutRounding } from '../../model/exactJson.js';
+import { textOf, type Entry } from '../../model/entry.js';
 import { nodeLabel } from '../../model/labels.js';
 import { useEditor, useSnapshot } from '../context.js';
 import { afterForms } from '../form/openForms.js';
 import { Icon } from '../icons.js';
 import type { SendTarget } from '../ui.js';
 import { lastInput } from '../data/pinOutput.js';
-import { reasonOf } from '../../model/reason.js';
-
-const KINDS = ['text', 'number', 'boolean', 'JSON', 'message'] as const;
-type Kind = (typeof KINDS)[number];
+import { KINDS, readMessage, type Kind } from './readMessage.js';
 
 /** The inject payload types that prefill the dialog. Timestamps and expressions do not. */
 const OWN_KINDS: Readonly<Record<string, Kind>> = {
@@ -131,35 +127,4 @@ function Dialog({ entry, target }: { entry: Entry; target: SendTarget }): JSX.El
       </div>
     </div>
   );
-}
-
-/** Parses the input into a message, or returns an error string. */
-export function readMessage(kind: Kind, text: string): JsonObject | string {
-  const trimmed = text.trim();
-  switch (kind) {
-    case 'text':
-      return { payload: text };
-    case 'number': {
-      if (/^-?\d{16,}$/.test(trimmed)) return readJson('JSON', trimmed);
-      const number = Number(trimmed);
-      return trimmed && Number.isFinite(number) ? { payload: number } : 'Enter a number.';
-    }
-    case 'boolean':
-      if (trimmed === 'true' || trimmed === 'false') return { payload: trimmed === 'true' };
-      return 'Enter true or false.';
-    case 'JSON':
-    case 'message':
-      return readJson(kind, trimmed);
-  }
-}
-
-function readJson(kind: 'JSON' | 'message', text: string): JsonObject | string {
-  if (!text) return kind === 'message' ? {} : 'Enter valid JSON, such as {"a": 1}.';
-  try {
-    const value = parseWithoutRounding(text) as Json;
-    if (kind === 'JSON') return { payload: value };
-    return isObject(value) ? value : 'Enter a JSON object, such as {"payload": 1}.';
-  } catch (error) {
-    return reasonOf(error);
-  }
 }
