@@ -3,11 +3,12 @@
 import { createContext, useContext, type JSX, type ReactNode } from 'react';
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { FieldHintsContext } from '../../../canvas/form/form.js';
-import type { FormProps } from '../../../canvas/slots.js';
+import type { FormProps, SaveScope } from '../../../canvas/slots.js';
+import type { Entry } from '../../../model/entry.js';
 import { NO_PREVIEW } from '../model/tables.js';
 import { ColumnMenu } from './ColumnMenu.js';
+import type { TableExtras } from './extras.js';
 import { initialFields } from './initialFields.js';
-import { offerRename } from './offerRename.js';
 import { PreviewPane } from './PreviewPane.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
@@ -29,6 +30,13 @@ function PreviewProvider(props: FormProps & { readonly children: ReactNode }): J
 function Preview({ node }: { readonly node: string }): JSX.Element | null {
   const previewing = useContext(PreviewingContext);
   return previewing && <PreviewPane {...previewing} node={node} />;
+}
+
+function offerRename(scope: SaveScope, before: Entry): void {
+  if (!scope.palette.get(before.type)?.previews) return;
+  void scope.host.extras().then(extras => {
+    (extras as Partial<TableExtras>).offerRename?.(scope, before);
+  });
 }
 
 const feature: CanvasFeature = {

@@ -1,6 +1,7 @@
 import { fireEvent, screen, waitFor } from '@testing-library/react';
 import { describe, expect, it, vi } from 'vitest';
 import type { Host } from '../../../../../labextension/src/canvas/host.js';
+import tableExtras from '../../../../../labextension/src/features/tables/extras/index.js';
 import { parsePalette } from '../../../../../labextension/src/model/palette.js';
 import { showEditor } from '../../../canvas/host.js';
 
@@ -25,7 +26,8 @@ describe('renaming a column', () => {
       { ...step, id: 'b', x: 300, wires: [['c']] },
       { ...step, id: 'c', x: 600, wires: [[]] }
     ];
-    const { doc } = showEditor(entries, PALETTE, { ask });
+    const parts = { codeEditor: vi.fn(), fileList: vi.fn(), addFiles: vi.fn(), ...tableExtras };
+    const { doc } = showEditor(entries, PALETTE, { ask, extras: () => Promise.resolve(parts) });
     const columns = (): unknown[] =>
       entries.map(({ id }) => doc.getSnapshot().byId.get(id)?.['column']);
     fireEvent.doubleClick(screen.getByTestId('node-a'));

@@ -14,10 +14,10 @@ interface RenamePlan {
 }
 
 export function offerRename(scope: SaveScope, before: Entry): void {
-  const { host, live, palette } = scope;
+  const { host, live } = scope;
   const hasKernel = host.capabilities.files ?? host.capabilities.run;
   const hasLaterSteps = wiresOf(before).flat().length > 0;
-  if (!hasKernel || !hasLaterSteps || palette.get(before.type)?.previews !== true) return;
+  if (!hasKernel || !hasLaterSteps) return;
   planRename(scope, before).then(
     ({ renames, changes, advice }) => {
       if (changes.length === 0) {
