@@ -7,7 +7,16 @@ import re
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, open_canvas, open_lab, picture, source_of, use_tool, write_notebook
+from lab_driver import (
+    Lab,
+    open_canvas,
+    open_lab,
+    picture,
+    run_cell,
+    source_of,
+    use_tool,
+    write_notebook,
+)
 from playwright.sync_api import Locator, Page, expect
 from test_table_report import Builder
 
@@ -94,6 +103,21 @@ flow"""
     editor.get_by_test_id("failed-nodes").click()
     expect(editor.get_by_test_id("data-error")).to_contain_text('no column "Fare"')
     expect(editor.get_by_test_id("data-error")).to_contain_text('"Price"')
+
+    picture(page, "steps-rename-offer")
+    editor.get_by_role("button", name="Rename in 1 later step").click()
+    expect(editor.get_by_test_id("failed-nodes")).to_have_count(0)
+    assert 'total=col("Price").sum()' in source_of(page, 0)
+    expect(editor.get_by_test_id("status-last")).to_contain_text("2 rows")
+
+    editor.evaluate("editor => editor.dataset.earlier = 'true'")
+    run_cell(page, 0)
+    expect(page.locator("[data-earlier]")).to_have_count(0)
+    expect(editor.get_by_test_id("status-last")).to_contain_text("2 rows")
+    editor.get_by_test_id("node-last").click()
+    expect(editor.get_by_test_id("data-size")).to_have_text("2 rows × 2 columns")
+    expect(editor.get_by_test_id("stale-last")).to_have_count(0)
+    picture(page, "steps-after-rerun")
 
 
 def test_steps_from_the_keyboard_are_written_into_the_cell(lab: Lab, page: Page) -> None:
