@@ -71,6 +71,20 @@ def test_every_notebook_shows_a_small_screenshot_that_make_regenerates() -> None
         assert (GUIDE / f"images/{picture.name}.png").stat().st_size < 100_000
 
 
+def test_every_picture_in_a_notebook_has_a_frame_and_a_caption() -> None:
+    """Without them, readers take a screenshot for a live canvas and click it."""
+    figure = re.compile(
+        r'^<figure style="border: 2px solid #888888;[^"]*">\n\n!\[.+\]\(.+\)\n\n'
+        r"<figcaption><b>(?:Screenshot|Animation):</b> .+</figcaption>\n</figure>$(?!\n.)",
+        re.M,
+    )
+    for file in GUIDE.glob("*.ipynb"):
+        for cell in json.loads(file.read_text("utf-8"))["cells"]:
+            if cell["cell_type"] == "markdown":
+                rest = figure.sub("", "".join(cell["source"]))
+                assert not re.search(r"!\[|<img", rest), file.name
+
+
 def test_the_first_pages_show_the_small_animation_that_make_records() -> None:
     texts = documents()
     for name in ("README.md", "notebooks/00_first_flow.ipynb", "notebooks/01_the_canvas.ipynb"):

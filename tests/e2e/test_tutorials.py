@@ -47,6 +47,11 @@ def open_schedule_form(tutorial: Tutorial, editor: Locator) -> None:
 
 
 def change_the_filter(tutorial: Tutorial) -> None:
+    figure = tutorial.page.locator(".jp-RenderedMarkdown figure").first
+    expect(figure).to_have_css("border-top-width", "2px")  # the sanitizer keeps the frame
+    expect(figure.locator("img")).to_have_js_property("complete", True)
+    expect(figure.locator("figcaption")).to_contain_text("Screenshot:")
+    picture(tutorial.page, "first-notebook-figure")
     tutorial.run_next()
     editor = tutorial.canvas(0)
     find = editor.get_by_test_id
