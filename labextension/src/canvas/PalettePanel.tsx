@@ -5,6 +5,7 @@ import { isPlaced } from '../model/entry.js';
 import { categories, type NodeType } from '../model/palette.js';
 import { ranked } from '../model/ranking.js';
 import { byCommonUse, USUAL } from '../model/suggestions.js';
+import { isTableFlow } from '../model/tableTypes.js';
 import { useServices, useSnapshot } from './context.js';
 import { Icon } from './icons.js';
 import { NotebookTables } from './palette/NotebookTables.js';
@@ -15,39 +16,60 @@ import { loadIds, saveIds } from './storage.js';
 import { renderSlot, SLOTS } from './slots.js';
 
 const CLOSED = 'palette-closed';
+/** The sections that the user has opened or closed in table flows, where most start closed. */
+const TOGGLED = 'palette-toggled-tables';
 const FAVORITES = 'favorites';
 const RECENT = 'recently used';
 const FIRST = 'usual steps';
+const TABLE_SECTIONS = ['sources', 'steps', 'outputs'];
 
 /** Estimates the height of a section that has not been in view, and so has no layout. */
 const ROW_HEIGHT = 35;
+
+/** The section of a type in a table flow, or an empty string if it stays in its category. */
+function tableSection({ previews, tags }: NodeType): string {
+  if (!previews) return '';
+  if (tags.includes('input')) return 'sources';
+  return tags.includes('output') ? 'outputs' : 'steps';
+}
 
 export const PalettePanel = memo(function PalettePanel(): JSX.Element {
   const { palette, actions, store } = useServices();
   const { entries } = useSnapshot(store);
   const [search, setSearch] = useState('');
-  const [closed, setClosed] = useState(() => loadIds(CLOSED));
+  const forTables = useMemo(() => isTableFlow(entries, palette), [entries, palette]);
+  const [stored, setStored] = useState(() => ({
+    [CLOSED]: loadIds(CLOSED),
+    [TOGGLED]: loadIds(TOGGLED)
+  }));
+  const storageKey = forTables ? TOGGLED : CLOSED;
+  const toggled = stored[storageKey];
   const { favourites, recent } = usePreferences();
   const roving = useRovingFocus(1);
   const matches = useMemo(
-    () => (search.trim() ? ranked(palette, search) : null),
-    [palette, search]
+    () => (search.trim() ? ranked(palette, search, forTables) : null),
+    [palette, search, forTables]
   );
   const sections = useMemo(() => {
     const known = (ids: Iterable<string>): NodeType[] =>
       [...ids].flatMap(id => palette.get(id) ?? []).filter(type => !type.config);
+    const groups = categories(palette, entries);
+    const all = groups.flatMap(({ types }) => types);
+    const inSection = (types: readonly NodeType[], name: string): NodeType[] =>
+      byCommonUse(types.filter(type => (forTables ? tableSection(type) : '') === name));
     return [
       { name: FAVORITES, types: known(favourites) },
+      ...TABLE_SECTIONS.map(name => ({ name, types: inSection(all, name) })),
       { name: FIRST, types: entries.some(isPlaced) ? [] : known(USUAL) },
       { name: RECENT, types: known(recent) },
-      ...categories(palette, entries).map(each => ({ ...each, types: byCommonUse(each.types) }))
+      ...groups.map(({ name, types }) => ({ name, types: inSection(types, '') }))
     ].filter(({ types }) => types.length > 0);
-  }, [palette, entries, favourites, recent]);
+  }, [palette, entries, favourites, recent, forTables]);
   const toggle = (name: string): void => {
-    const next = new Set(closed);
+    const next = new Set(toggled);
     if (!next.delete(name)) next.add(name);
-    setClosed(next);
-    saveIds(CLOSED, next);
+    setStored({ ...stored, [storageKey]: next });
+    saveIds(storageKey, next);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
     if (event.key === 'Enter' && matches?.[0]) {
@@ -83,7 +105,8 @@ export const PalettePanel = memo(function PalettePanel(): JSX.Element {
               <PaletteItem key={type.type} type={type} place="" first={index === 0} />
             ))
           : sections.map(({ name, types }) => {
-              const open = !closed.has(name);
+              const startsOpen = !forTables || [FAVORITES, ...TABLE_SECTIONS].includes(name);
+              const open = startsOpen !== toggled.has(name);
               const height = ROW_HEIGHT * (open ? types.length + 1 : 1);
               return (
                 <section key={name} style={{ containIntrinsicHeight: `auto ${height}px` }}>

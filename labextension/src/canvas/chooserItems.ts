@@ -5,7 +5,7 @@ import { isPlaced, isTab, labelOf, type Entry, type WireEnds } from '../model/en
 import { nodeLabel } from '../model/labels.js';
 import { ranked } from '../model/ranking.js';
 import { isSubflow } from '../model/subflows.js';
-import { suggested, type Slot } from '../model/suggestions.js';
+import { carriedBy, suggested, type Slot } from '../model/suggestions.js';
 import { fitsAfter } from '../model/checkWire.js';
 import { checkWireTo, JOIN_INPUTS, type JoinInput } from '../model/joinInputs.js';
 import { isEnabled, keyText, labelOf as commandLabel, type Scope } from './commands/command.js';
@@ -31,16 +31,15 @@ export interface ChooserItem {
 
 /** The items that match the search text. */
 export function useChooserItems(choosing: Chooser, search: string): ChooserItem[] {
-  const { store, live, palette, scope } = useEditor();
+  const { store, palette, scope } = useEditor();
   const { entries, byId } = useSnapshot(store);
   const { recent } = usePreferences();
   const from = useMemo(() => outputOf(choosing), [choosing]);
-  const { data } = useNodeData(from && live.node(from.node).sent[from.port] ? from.node : '');
-  const sent = data?.outputs.find(({ port }) => port === from?.port)?.messages.at(-1);
-  const sentTable = sent?.kind === 'table';
+  const sentTable = useSentTable(from);
   return useMemo(() => {
     if (choosing.kind === 'add') {
-      const types = ranked(palette, search);
+      const carried = from && carriedBy(from, sentTable, byId, palette);
+      const types = ranked(palette, search, carried?.kind === 'table');
       const slot = { from, before: choosing.before, sentTable };
       return (search.trim() ? types : suggested(types, slot, { byId, palette, recent }))
         .filter(type => !choosing.from || fitsAfter(type, choosing.from, byId, palette))
@@ -70,6 +69,14 @@ export function useChooserItems(choosing: Chooser, search: string): ChooserItem[
         };
       });
   }, [choosing, from, sentTable, search, entries, byId, palette, scope, recent]);
+}
+
+/** Whether the last message of an output was a table. */
+export function useSentTable(from: Slot['from']): boolean {
+  const { live } = useEditor();
+  const { data } = useNodeData(from && live.node(from.node).sent[from.port] ? from.node : '');
+  const sent = data?.outputs.find(({ port }) => port === from?.port)?.messages.at(-1);
+  return sent?.kind === 'table';
 }
 
 /** The output that a new node follows. */

@@ -35,6 +35,8 @@ export interface NodeType {
   readonly previews?: boolean;
   /** Its nodes never start without a wire, whatever their settings. */
   readonly needsInput?: boolean;
+  /** With its default settings, a node waits for outside events. */
+  readonly listens?: boolean;
   readonly config: boolean;
   readonly tags: readonly string[];
   /** Search terms for which it is the first result. */
@@ -142,6 +144,7 @@ function parseType(data: unknown): NodeType | null {
     displays: data['displays'] === true,
     previews: data['previews'] === true,
     needsInput: data['needsInput'] === true,
+    listens: data['listens'] === true,
     config: data['config'] === true,
     tags: texts(data['tags']),
     bestFor: texts(data['bestFor']),

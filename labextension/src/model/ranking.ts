@@ -1,6 +1,10 @@
 /** Ranks node types for a palette search by name, tags and help. */
 
 import { builtinType, type NodeType, type Palette } from './palette.js';
+import { mainPayload } from './tableTypes.js';
+
+/** The rank of a word that is a whole tag. Lower ranks are partial matches. */
+const TAG_RANK = 50;
 
 /**
  * How well a type fits a search: higher is better, 0 not at all. Every word must fit somewhere: the
@@ -28,7 +32,7 @@ function rankWord(type: NodeType, word: string): number {
   if (names.includes(word)) return 100;
   if (names.some(name => name.startsWith(word))) return 80;
   if (names.some(name => name.split(/[\s_-]/).some(part => part.startsWith(word)))) return 60;
-  if (tags.includes(word)) return 50;
+  if (tags.includes(word)) return TAG_RANK;
   if (names.some(name => name.includes(word))) return 40;
   if (type.bestFor?.some(term => term.startsWith(word))) return 35;
   if (tags.some(tag => tag.startsWith(word))) return 30;
@@ -50,15 +54,22 @@ export function wordsOf(search: string): string[] {
 /** The config nodes that are added by hand. */
 const FLOW_WIDE = ['python environment', 'sandbox'];
 
-/** The types that fit a search, the best first. */
-export function ranked(palette: Palette, search: string): NodeType[] {
+/** Lifts a table step with a matching tag above another type that has the word as its name. */
+const TABLE_BONUS = 60;
+
+/** The types that fit a search, the best first. For a table, the steps that take one come first. */
+export function ranked(palette: Palette, search: string, forTable = false): NodeType[] {
   const words = wordsOf(search);
+  const bonus = (type: NodeType): number => {
+    if (!forTable || mainPayload(type, 'accepts') !== 'table') return 0;
+    return words.every(word => rankWord(type, word) >= TAG_RANK) ? TABLE_BONUS * words.length : 0;
+  };
   return [...palette.values()]
     .filter(
       type =>
         !type.config || (words.length > 0 && FLOW_WIDE.includes(builtinType(palette, type.type)))
     )
-    .map(type => ({ type, rank: rank(type, words) }))
+    .map(type => ({ type, rank: rank(type, words) + bonus(type) }))
     .filter(match => match.rank > 0)
     .sort((one, other) => other.rank - one.rank)
     .map(({ type }) => type);

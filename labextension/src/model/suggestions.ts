@@ -3,8 +3,8 @@
 import type { Entry, JsonObject } from './entry.js';
 import { FlowTypes } from './flowTypes.js';
 import { builtinType, type NodeType, type Palette } from './palette.js';
-import { resolve } from './portTypes.js';
 import { senderAt, sendersOf } from './senders.js';
+import { mainPayload } from './tableTypes.js';
 
 type ById = ReadonlyMap<string, Entry>;
 
@@ -92,14 +92,32 @@ export function suggested(
   { from, before = '', sentTable = false }: Slot,
   { byId, palette, recent }: { byId: ById; palette: Palette; recent: readonly string[] }
 ): NodeType[] {
-  const payload = (type: NodeType | undefined, side: 'accepts' | 'gives'): string | undefined =>
-    type && resolve(type.ports[side], type.defaults).get('payload')?.[0];
   const having = (side: 'accepts' | 'gives', kind: string | undefined): string[] =>
-    types.flatMap(type => (kind && payload(type, side) === kind ? [type.type] : []));
+    types.flatMap(type => (kind && mainPayload(type, side) === kind ? [type.type] : []));
   if (!from) {
-    const senders = having('gives', payload(palette.get(byId.get(before)?.type ?? ''), 'accepts'));
+    const senders = having(
+      'gives',
+      mainPayload(palette.get(byId.get(before)?.type ?? ''), 'accepts')
+    );
     return inOrder(types, [...COMMON.filter(n => senders.includes(n)), ...recent, ...COMMON]);
   }
+  const { kind, responses } = carriedBy(from, sentTable, byId, palette);
+  const fitting = [
+    ...responses,
+    ...(kind === 'trigger' ? GENERAL.slice(0, 4) : []),
+    ...(NEXT[kind ?? ''] ?? []),
+    ...having('accepts', kind)
+  ];
+  return inOrder(types, [...fitting, ...recent, ...GENERAL, ...COMMON]);
+}
+
+/** What an output carries, and the types that respond to the requests that are open there. */
+export function carriedBy(
+  from: NonNullable<Slot['from']>,
+  sentTable: boolean,
+  byId: ById,
+  palette: Palette
+): { kind: string | undefined; responses: string[] } {
   const source = senderAt(byId, from.node, from.port);
   const upstream = upstreamOf(source, byId);
   const flowTypes = new FlowTypes(byId, palette);
@@ -115,13 +133,7 @@ export function suggested(
     const open = kindOf(id) ?? '';
     return OPEN.includes(open) ? (NEXT[open]?.slice(0, 1) ?? []) : [];
   });
-  const fitting = [
-    ...responses,
-    ...(kind === 'trigger' ? GENERAL.slice(0, 4) : []),
-    ...(NEXT[kind ?? ''] ?? []),
-    ...having('accepts', kind)
-  ];
-  return inOrder(types, [...fitting, ...recent, ...GENERAL, ...COMMON]);
+  return { kind, responses };
 }
 
 /** A node and all that send to it, the nearest first. */

@@ -1,7 +1,9 @@
 """What is told of jobs before they are kept, and of runs before they are due."""
 
+import json
 from datetime import UTC, datetime
 
+from vgd_kernel import Flow
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.preview import MAX_PER_DAY, preview, scheduled_runs
 from vgd_kernel.features.jobs.validation import JobValidator
@@ -14,6 +16,19 @@ def test_when_a_job_runs_is_told_though_its_target_is_missing(tmp_path):
     told = preview({"trigger": {"kind": "interval", "every_s": 60}}, JobValidator(tmp_path), NOW)
     assert [field for field, _ in told.problems] == ["target"]
     assert (told.when, told.next[:2]) == ("every 1 min", (NOW + 60, NOW + 120))
+
+
+def test_the_form_names_the_notebook_variables_that_are_frozen(tmp_path):
+    flow = Flow()
+    flow.add("debug")
+    fields = {"target": "a.flow.json", "trigger": {"kind": "interval", "every_s": 60}}
+    flow.save(tmp_path / "a.flow.json")
+    assert preview(fields, JobValidator(tmp_path), NOW).warnings == ()
+
+    source = {"id": "v", "type": "notebook variable", "variable": "sales", "snapshot": "data"}
+    (tmp_path / "a.flow.json").write_text(json.dumps([*flow.entries(), source]), "utf-8")
+    (warning,) = preview(fields, JobValidator(tmp_path), NOW).warnings
+    assert warning.startswith("The notebook variable “sales” is frozen into this job")
 
 
 def test_of_a_wrong_trigger_no_times_are_told(tmp_path):

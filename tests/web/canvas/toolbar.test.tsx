@@ -13,7 +13,7 @@ it('has few buttons, and labels on all but undo and redo', () => {
     schedule: () => Promise.resolve(true)
   });
   expect(texts('.vgd-toolbar button').join()).toBe(
-    'Nodes,Run,Stop,Deploy,Schedule,,,Messages,More'
+    'Nodes,Run,Stop,Schedule,Deploy,,,Messages,More'
   );
 });
 

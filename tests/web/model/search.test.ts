@@ -5,8 +5,10 @@
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 
+import { isBatch } from '../../../labextension/src/features/jobs/model/batch.js';
 import { parsePalette } from '../../../labextension/src/model/palette.js';
 import { ranked } from '../../../labextension/src/model/ranking.js';
+import { tableStepFor } from '../../../labextension/src/model/tableStepFor.js';
 
 const DESCRIBE = `import json
 from vgd_kernel.model import installed
@@ -52,4 +54,42 @@ it('colors sources, transforms and outputs of tables differently', () => {
   const colors = (...types: string[]) => new Set(types.map(type => PALETTE.get(type)?.color)).size;
   expect(colors('read table', 'filter rows', 'write table')).toBe(3);
   expect(colors('plot', 'report', 'write table')).toBe(1);
+});
+
+it.each([
+  ['join', 'join tables', 'join'],
+  ['sort', 'sort rows', 'sort'],
+  ['split', 'dates and texts', 'split'],
+  ['sql', 'sql', 'sql'],
+  ['python', 'python', 'python'],
+  ['chart', 'plot', 'plot']
+])('finds "%s" as %s after a table, and otherwise as %s', (search, forTable, otherwise) => {
+  expect(ranked(PALETTE, search, true)[0]?.type).toBe(forTable);
+  expect(ranked(PALETTE, search)[0]?.type).toBe(otherwise);
+});
+
+it('names a table step only for the message nodes that can be mistaken for one', () => {
+  const hints = [...PALETTE.values()].flatMap(type => {
+    const step = type.inputs > 0 && tableStepFor(type, PALETTE);
+    return step ? [[type.type, step.type]] : [];
+  });
+  expect(Object.fromEntries(hints)).toEqual({
+    join: 'join tables',
+    rbe: 'filter rows',
+    sort: 'sort rows',
+    split: 'dates and texts'
+  });
+});
+
+it.each([
+  [{ type: 'read table' }, true],
+  [{ type: 'catch' }, true],
+  [{ type: 'inject', repeat: '' }, true],
+  [{ type: 'inject', repeat: '5' }, false],
+  [{ type: 'http in' }, false],
+  [{ type: 'http in', d: true }, true],
+  [{ type: 'mqtt in' }, false],
+  [{ type: 'watch' }, false]
+])('takes a flow with %o for a batch: %s', (entry, expected) => {
+  expect(isBatch([{ id: 'a', ...entry }], PALETTE)).toBe(expected);
 });

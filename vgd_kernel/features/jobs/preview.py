@@ -66,6 +66,7 @@ def preview(fields: Mapping[str, Any], checks: JobValidator, now: float) -> Prev
             warnings = warnings or [
                 *checks.parameter_warnings(checked, checked.parameters),
                 *checks.misplaced_pattern(checked),
+                *checks.frozen_variables(checked),
             ]
         except FieldError as error:
             problems |= dict(error.problems)

@@ -51,7 +51,8 @@ from vgd_kernel.features.jobs.running.targets import (
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
 from vgd_kernel.model.errors import FlowError, wanted
 from vgd_kernel.model.net.mqtt import can_subscribe
-from vgd_kernel.model.registry import installed
+from vgd_kernel.model.registry import has_type, installed
+from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE
 from vgd_kernel.model.security.literal_secrets import references_in, replace_literals
 from vgd_kernel.model.security.recognition import is_named_secret
 from vgd_kernel.model.security.redaction import REDACTED
@@ -246,6 +247,23 @@ class JobValidator:
             f"{DUE_TIME_VARIABLE}, so every run may compute the same result."
         )
         return [] if is_read else [warning]
+
+    def frozen_variables(self, job: Job) -> list[str]:
+        """Return a note for each notebook variable that a job's flow has a snapshot of."""
+        path = self.path(job.target)
+        if kind_of(path) != "flow":
+            return []
+        names = dict.fromkeys(
+            str(entry.get("variable"))
+            for entry in read_flow(path)
+            if has_type(entry, VARIABLE_TYPE) and entry.get("snapshot") and not entry.get("d")
+        )
+        return [
+            f"The notebook variable “{name}” is frozen into this job: every run uses the value "
+            "that it had when the flow was saved. For fresh data, read a file or schedule the "
+            "notebook."
+            for name in names
+        ]
 
     def default_warnings(self, job: Job, run: JobRun) -> list[str]:
         """Warn if a run took defaults from a file that has been saved since."""

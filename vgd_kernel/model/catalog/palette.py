@@ -25,6 +25,7 @@ def describe(cls: type[Node], name: str = "") -> dict[str, Any]:
     ``color``, ``icon``, ``inputs``, ``outputs`` (a number or ``{"field", "by"}``),
     ``outputLabels``, ``button``, ``alignRight``, ``displays``, ``config``, ``hears``, ``tags``,
     ``bestFor``, ``previews`` (for table steps), ``needsInput`` (it never starts without a wire),
+    ``listens`` (with its defaults, it keeps a flow from being a batch),
     ``ports`` (types of what goes in and out, see `port_types`), ``help`` (Markdown), ``defaults``
     (entry keys of a new node), ``schema`` (JSON Schema of the config; hints for the form under
     ``x-vgd``, or there as ``broken`` why the class has no schema), ``credentials`` (names, each
@@ -87,13 +88,14 @@ def _origin(cls: type[Guest]) -> dict[str, Any]:
 
 
 def _form(cls: type[Node]) -> dict[str, Any]:
-    """Return defaults and schema; a class that has none must not hide all other types."""
+    """Return the defaults, whether they listen, and the schema; a broken class hides no others."""
     try:
         defaults = cls().model_dump(mode="json", by_alias=True)
         if cls not in _schemas:
             _schemas[cls] = cls.model_json_schema(by_alias=True)
         return {
             "defaults": defaults,
+            "listens": cls().listens_or_repeats(),
             "schema": apply_form(_schemas[cls], cls.spec.form, cls.spec.browse),
         }
     except (PydanticUserError, ValueError, LookupError, TypeError) as error:

@@ -5,8 +5,18 @@ import { isOffered, type EditorCommand, type Scope } from './command.js';
 import { COMMANDS, commandOf } from './index.js';
 import type { MenuSection } from './menus.js';
 
+/** Commands that ask for a place in this menu go into submenus, so the top level cannot grow. */
 function submenus(): { id: string; label: string; icon: string; ids: string[] }[] {
+  const listed = COMMANDS.filter(({ menus }) => menus?.includes('toolbar'));
   return [
+    {
+      ...{ id: 'for-flow', label: 'Flow', icon: 'file' },
+      ids: listed.filter(({ group }) => group !== 'Run').map(({ id }) => id)
+    },
+    {
+      ...{ id: 'for-run', label: 'Run', icon: 'run' },
+      ids: listed.filter(({ group }) => group === 'Run').map(({ id }) => id)
+    },
     {
       ...{ id: 'for-edit', label: 'Edit', icon: 'pencil' },
       ids: ['undo', 'redo', 'cut', 'copy', 'paste', 'duplicate', 'disable', 'delete', 'select-all']
@@ -33,15 +43,13 @@ function submenus(): { id: string; label: string; icon: string; ids: string[] }[
 }
 
 export function moreMenu(scope: Scope): MenuSection[] {
-  const offered = (commands: readonly EditorCommand[]): EditorCommand[] =>
-    commands.filter(command => isOffered(command, scope));
-  const named = (ids: readonly string[]): EditorCommand[] => offered(ids.map(commandOf));
+  const named = (ids: readonly string[]): EditorCommand[] =>
+    ids.map(commandOf).filter(command => isOffered(command, scope));
   return [
     named(['search', 'layout']),
     submenus()
       .map(({ ids, ...submenu }) => ({ ...submenu, commands: named(ids) }))
       .filter(({ commands }) => commands.length > 0),
-    offered(COMMANDS.filter(({ menus }) => menus?.includes('toolbar'))),
     named(['list-commands'])
   ].filter(section => section.length > 0);
 }

@@ -13,6 +13,7 @@ import { FormContext, type Draft, type FormScope } from './form.js';
 import { useOpenForm } from './openForms.js';
 import { partsOf } from './parts/index.js';
 import { NextSteps } from './NextSteps.js';
+import { TableStepHint } from './TableStepHint.js';
 import { useSharedFields } from './typedFields.js';
 import { firstFields, untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
@@ -217,6 +218,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
           </p>
         ) : null}
         <EngineNote entry={entry} />
+        <TableStepHint entry={entry} />
         <FormContext.Provider value={scope}>
           {shown ? (
             <fieldset className="vgd-form-fields" disabled={host.readOnly !== undefined}>

@@ -1,17 +1,21 @@
 /** The canvas's dialog for scheduling a flow, used where the front end has no job form. */
 
 import { useState, type JSX } from 'react';
-import { isObject } from '../../../model/entry.js';
+import { isObject, textOf } from '../../../model/entry.js';
 import { zoneOf } from '../model/jobs.js';
 import { momentOfDay } from '../../../model/time.js';
 import { reasonOf } from '../../../model/reason.js';
-import { useEditor } from '../../../canvas/context.js';
+import { isVariable } from '../../../model/variables.js';
+import { useEditor, useSnapshot } from '../../../canvas/context.js';
 import { Dialog } from '../../../canvas/dialog/Dialog.js';
 import { InterruptRow } from './InterruptRow.js';
 import { DAILY, SchedulePicker, ZONE } from './SchedulePicker.js';
 
 export function ScheduleDialog(): JSX.Element {
-  const { ui, host, live } = useEditor();
+  const { ui, host, live, store } = useEditor();
+  const { entries } = useSnapshot(store);
+  const sources = entries.filter(entry => isVariable(entry) && entry['d'] !== true);
+  const variables = new Set(sources.map(entry => textOf(entry['variable'])));
   const [trigger, setTrigger] = useState(DAILY);
   const [onInterrupt, setOnInterrupt] = useState('');
   const [finding, setFinding] = useState('');
@@ -62,6 +66,12 @@ export function ScheduleDialog(): JSX.Element {
         run writes its report to its own folder in runs/, and also to the report’s File if that is
         set.
       </p>
+      {[...variables].map(name => (
+        <p key={name} className="vgd-finding" data-testid="schedule-frozen">
+          The notebook variable “{name}” is frozen into this job: every run uses the value that it
+          had when the flow was saved. For fresh data, read a file or schedule the notebook.
+        </p>
+      ))}
       <SchedulePicker
         trigger={trigger}
         testId="schedule"

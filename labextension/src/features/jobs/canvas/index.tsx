@@ -4,6 +4,7 @@ import { reasonOf } from '../../../model/reason.js';
 import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { afterForms } from '../../../canvas/form/openForms.js';
+import { isBatch } from '../model/batch.js';
 import { NotebookLinks, OPEN_COMMANDS } from './notebookLinks.js';
 import { NotebookParameters } from './NotebookParameters.js';
 import { ScheduleDialog } from './ScheduleDialog.js';
@@ -22,7 +23,7 @@ const SCHEDULE: EditorCommand = {
   label: 'Schedule…',
   group: 'Flow',
   icon: 'clock',
-  button: { text: 'Schedule' },
+  button: { text: 'Schedule', essential: true },
   menus: ['pane', 'tab', 'toolbar'],
   submenu: 'for-tab',
   offered: ({ host }) => host.schedule !== undefined && host.capabilities.schedule !== false,
@@ -31,6 +32,10 @@ const SCHEDULE: EditorCommand = {
   }
 };
 
+function showsBatch({ snapshot, palette }: Scope): boolean {
+  return isBatch(snapshot.entries, palette);
+}
+
 export default {
   controls: { list: NotebookParameters },
   slots: { nodeFooters: [NotebookLinks] },
@@ -38,5 +43,9 @@ export default {
     { before: 'stop', items: [SCHEDULE] },
     { before: 'peek', items: OPEN_COMMANDS }
   ],
-  buttons: [{ before: 'record', items: [SCHEDULE] }]
+  // Deploy is between these two places
+  buttons: [
+    { after: 'stop', items: [{ id: SCHEDULE.id, when: showsBatch }] },
+    { before: 'record', items: [{ id: SCHEDULE.id, when: scope => !showsBatch(scope) }] }
+  ]
 } satisfies CanvasFeature;
