@@ -58,6 +58,7 @@ def test_wiring_decides_which_table_is_which(lab: Lab, page: Page) -> None:
     assert violations(page, "a join with two inputs") == []
 
     editor.get_by_test_id("node-join").click(button="right")
+    page.get_by_test_id("menu-for-wires").click()
     page.get_by_test_id("menu-swap-tables").click()
     expect_table("airlines.csv", "first")
     expect_table("group by carrier", "second")

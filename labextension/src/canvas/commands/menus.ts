@@ -26,7 +26,7 @@ export const SUBMENUS: Partial<Record<MenuPlace, SubmenuSpec[]>> = {
     { id: 'for-run', label: 'Run and debug', icon: 'run', groups: ['Run', 'Debug'] },
     {
       ...{ id: 'for-wires', label: 'Wires', icon: 'link' },
-      ids: ['lead-wire', 'delete-heal', 'detach', 'follow-link']
+      ids: ['lead-wire', 'delete-heal', 'detach', 'follow-link', 'swap-tables']
     },
     {
       ...{ id: 'for-selection', label: 'Selection', icon: 'box' },
