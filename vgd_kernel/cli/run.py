@@ -257,7 +257,9 @@ async def _until_idle(flow_run: Run) -> None:
 async def _explain_waiting(flow_run: Run, stopped: asyncio.Event) -> None:
     """Say why the command does not exit once a batch has nothing left to do."""
     await _until_idle(flow_run)
-    say("vgd: The flow is idle. Press Ctrl+C to stop, or use --until-idle to exit.", error=True)
+    was_canceled = stopped.is_set() or flow_run.verdict().state == "running"
+    if not was_canceled:
+        say("vgd: The flow is idle. Press Ctrl+C to stop, or use --until-idle to exit.", error=True)
     await stopped.wait()
 
 
