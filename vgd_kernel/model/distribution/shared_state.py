@@ -87,7 +87,8 @@ def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
             return f"reads its field {key} from the environment, so its dependencies are unknown"
         if (key in _CODE and _COMPUTED.search(text)) or "$eval" in text:
             return "computes names at run time, so its dependencies are unknown"
-    is_python = has_role(entry, "python code") or entry.get("language") == "python"
+    has_code = kind == "python" or has_role(entry, "python code")
+    is_python = has_code or entry.get("language") == "python"
     for module in imported_modules(entry) if is_python else ():
         if module not in _STATELESS_MODULES:
             return f"imports {module}, where other nodes may store values"
