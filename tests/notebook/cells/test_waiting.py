@@ -33,7 +33,7 @@ def settings(node="debug", **options):
         ("a.debug()", "flow.after(a).debug()"),
         ("flow.debug()", "flow.debug(wait_for_inputs=True)"),
         ("a >> flow.debug()", "a >> flow.debug(wait_for_inputs=True)"),
-        ("a.json().debug()", "json = a.json()\nflow.after(json).debug()"),
+        ("a.json().debug()", "a_result = a.json()\nflow.after(a_result).debug()"),
     ],
 )
 def test_switching_waiting_on_and_off(notebook, plain, waiting):
