@@ -23,6 +23,8 @@ from vgd_kernel.model.builder.parameters import ANNOTATIONS
 from vgd_kernel.model.builder.step_parameters import STEP_PARAMETERS
 from vgd_kernel.notebook.node_methods import method_names, signature_in
 
+pytestmark = pytest.mark.exhaustive
+
 ROOT = Path(__file__).parents[2]
 
 

@@ -4,6 +4,8 @@ import pytest
 from operations import traces
 from operations.detection import alarms, lead
 
+pytestmark = pytest.mark.exhaustive
+
 
 def test_two_days_of_normal_life_raise_no_alarm():
     assert alarms(traces.generate(2000)) == []

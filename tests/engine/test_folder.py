@@ -21,7 +21,7 @@ from vgd_kernel.model import FlowDocument, function_node, installed
 from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
 from vgd_kernel.system import thread_directory
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 per_thread = pytest.mark.skipif(
     not thread_directory.is_supported(), reason="this system denies unshare(CLONE_FS)"

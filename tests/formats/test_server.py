@@ -40,7 +40,7 @@ from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 from vgd_kernel.settings import Settings
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 
 def by_id(entries):

@@ -37,6 +37,8 @@ from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import read_settings
 
+pytestmark = pytest.mark.exhaustive
+
 FIXTURES = Path(__file__).with_name("fixtures")
 
 

@@ -18,6 +18,8 @@ from vgd_server.viewers import HiddenFileError, Mask
 from vgd_kernel.features.hub.extension import code_in, steps_of
 from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
 
+pytestmark = pytest.mark.exhaustive
+
 HEADER = {"keyType": "other", "keyValue": "Tenant", "valueType": "other"}
 
 

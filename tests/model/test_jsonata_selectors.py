@@ -13,6 +13,8 @@ from vgd_kernel.model.js import jsonata_selectors
 from vgd_kernel.model.js.jsonata import _compiled_by_reference, compile_jsonata
 from vgd_kernel.model.message import UNDEFINED
 
+pytestmark = pytest.mark.exhaustive
+
 VALUE = {"deep": [1]}
 
 

@@ -14,6 +14,8 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import config_references
 from vgd_kernel.notebook.flow import Flow
 
+pytestmark = pytest.mark.exhaustive
+
 CASES = sorted((Path(__file__).parents[1] / "nodered" / "cases").glob("*.json"))
 
 

@@ -16,6 +16,8 @@ from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import builtin_packages
 
+pytestmark = pytest.mark.exhaustive
+
 ICON_TABLE = Path(__file__).parents[2] / "labextension/src/canvas/icons.tsx"
 ICONS = frozenset(re.findall(r"^  '?([\w-]+)'?:", ICON_TABLE.read_text("utf-8"), re.M))
 CLASSES = list(builtin_packages().classes.values())

@@ -21,6 +21,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.notebook import completion
 
+pytestmark = pytest.mark.exhaustive
+
 ROOT = Path(__file__).parents[2]
 
 

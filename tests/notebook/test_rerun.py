@@ -14,6 +14,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.cells import rerun
 from vgd_kernel.notebook.change_detection import Copies, Copy
 
+pytestmark = pytest.mark.exhaustive
+
 START = 'from vgd_kernel import Flow, col\nflow = Flow("f")\nt = rides = flow.inject(name="rides")'
 
 

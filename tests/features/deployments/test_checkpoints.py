@@ -29,7 +29,7 @@ from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
 from vgd_kernel.testing.nodered.fixtures import Broker
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 
 class Slow(Node):

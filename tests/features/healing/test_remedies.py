@@ -10,7 +10,7 @@ from vgd_kernel.features.healing.monitor import ask_replica
 from vgd_kernel.features.healing.questions import RunRepairs
 from vgd_kernel.model.errors import FlowError
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 PARSE = """
 def handle(msg):

@@ -14,6 +14,8 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 DAILY = {"kind": "cron", "cron": "30 0 * * *", "timezone": "Europe/Berlin", "parameter": "day"}
 JOB = {"target": "day.ipynb", "trigger": DAILY}
 

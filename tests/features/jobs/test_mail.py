@@ -17,6 +17,8 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import PeerError, PlatformError
 
+pytestmark = pytest.mark.exhaustive
+
 CODE = "connect(password='in-the-code')"
 TRACEBACK = (
     f'Traceback (most recent call last):\n  File "<cell>", line 1, in <module>\n    {CODE}\n'

@@ -44,6 +44,8 @@ from vgd_kernel.notebook.drawn.notebook import Cell
 from vgd_kernel.services.run_record import HISTORY, write_record
 from vgd_kernel.system.signals import INTERRUPT
 
+pytestmark = pytest.mark.exhaustive
+
 STEP = """
 from pathlib import Path
 folder = Path({folder!r})

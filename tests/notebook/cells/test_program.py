@@ -23,6 +23,8 @@ from vgd_kernel.notebook.change_detection import Copies, Copy
 from vgd_kernel.notebook.drawn import notebook as notebooks
 from vgd_kernel.notebook.flow_notebook import code_and_entries, code_for
 
+pytestmark = pytest.mark.exhaustive
+
 START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
 HEAD = 'from vgd_kernel import Flow, col, msg\nflow = Flow("x")\n'
 RIDES = """from vgd_kernel import Flow, col

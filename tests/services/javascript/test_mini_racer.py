@@ -16,6 +16,8 @@ from vgd_kernel.services.javascript import MiniRacerFactory, mini_racer
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.native import native
 
+pytestmark = pytest.mark.exhaustive
+
 WAYS = ("direct", "posted")
 
 

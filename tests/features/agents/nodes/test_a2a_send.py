@@ -12,6 +12,8 @@ from counterparts import calling, error_of, result_of, serving
 from ports import free_port
 from waiting import wait_until
 
+pytestmark = pytest.mark.exhaustive
+
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"
 
 

@@ -25,6 +25,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection.editor_requests import choice_questions
 
+pytestmark = pytest.mark.exhaustive
+
 HERE = Path(__file__).parent
 EVERYTHING = HERE.parents[3] / "node_modules/@modelcontextprotocol/server-everything/dist/index.js"
 PARENT = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01"

@@ -8,6 +8,8 @@ from model_server import Call
 from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 
 @pytest.fixture
 def chat(flow, model, server):

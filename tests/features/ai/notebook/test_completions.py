@@ -15,6 +15,8 @@ from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 
+pytestmark = pytest.mark.exhaustive
+
 HELLO = {"role": "user", "content": "Hello"}
 FOLLOW_UP = [HELLO, {"role": "assistant", "content": "Hi"}, {"role": "user", "content": "More"}]
 

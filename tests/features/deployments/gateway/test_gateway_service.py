@@ -40,7 +40,7 @@ from vgd_kernel.services.network.webhook_forwarding import Front
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing.nodered.fixtures import make_certificate
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 TAB = {"id": "tab", "type": "tab"}
 

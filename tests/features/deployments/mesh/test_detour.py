@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.mesh import paths
 from vgd_kernel.features.deployments.wires import Exchange, Peer
 from vgd_kernel.features.deployments.wires.frames import Open, write
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 
 @contextlib.asynccontextmanager

@@ -19,6 +19,8 @@ from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.server_discovery import ServerPlace
 
+pytestmark = pytest.mark.exhaustive
+
 HEADERS = {"X-Api-Key": "wk7Hq2Lm9Xv4Tz81", "X-Tenant": "tenantPl41nZz77q"}
 
 

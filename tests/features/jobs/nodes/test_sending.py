@@ -39,7 +39,7 @@ from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
 
-pytestmark = pytest.mark.asyncio
+pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 
 TABLE = pd.DataFrame({"region": ["Süd", "=1+1"], "amount": [3, 4]})
 CHART = {"data": [{"type": "bar", "x": ["</script>"], "y": [1]}], "layout": {}}

@@ -22,6 +22,8 @@ from vgd_kernel.features.nodered.runtime.single_flow import (
 from vgd_kernel.model import installed
 from vgd_kernel.services.secrets.credentials import CredentialSet
 
+pytestmark = pytest.mark.exhaustive
+
 ANYTHING = st.recursive(
     st.none() | st.booleans() | st.integers() | st.floats(allow_nan=False) | st.text(max_size=5),
     lambda inner: (

@@ -9,7 +9,7 @@ import pytest
 
 from vgd_kernel import Flow, col
 
-pytestmark = pytest.mark.usefixtures("in_empty_folder")
+pytestmark = [pytest.mark.usefixtures("in_empty_folder"), pytest.mark.exhaustive]
 
 SALES = pd.DataFrame(
     {

@@ -20,6 +20,8 @@ from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.parquet import _excerpt
 
+pytestmark = pytest.mark.exhaustive
+
 LONG = Decimal("1234567890.12345678")
 
 
