@@ -13,6 +13,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.errors import FlowError
 
+pytestmark = pytest.mark.exhaustive
+
 HEAD = 'from vgd_kernel import Flow, col\nflow = Flow("x")\n'
 TABLE = pd.DataFrame(
     {
