@@ -97,7 +97,7 @@ def test_a_file_of_node_red_opens_on_the_canvas_and_keeps_its_style(lab: Lab, pa
     # 3. The canvas is offered for every JSON file; one that is no flow is left as it is.
     listed(page, "flows_cred.json").click(button="right")
     page.locator(".lm-Menu-itemLabel", has_text="Open With").hover()
-    page.locator(".lm-Menu-itemLabel", has_text="Visual Flow").click()
+    page.locator(".lm-Menu").get_by_text("Visual Flow", exact=True).click()
     expect(page.get_by_test_id("broken-flow")).to_be_visible()
     assert credentials.read_text("utf-8") == '{"$": "f00d"}'
 

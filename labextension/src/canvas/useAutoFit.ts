@@ -23,7 +23,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
   const places = isAutomatic
     ? graph.nodes.map(({ data: { entry } }) => [entry['x'], entry['y']])
     : [];
-  const layout = places.join();
+  const layout = JSON.stringify(places);
   const interacted = useRef(false);
 
   useEffect(() => {
