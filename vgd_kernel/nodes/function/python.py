@@ -42,13 +42,13 @@ class Python(PythonCodeNode):
     with one item per output (a message, a list of messages, or `None`). To send several messages to
     one output, return `[[first, second]]`.
 
-    **Tables**: `def handle(df: pd.DataFrame)` receives the table in `payload` and returns a table,
-    as in the *pipe* node. Code that names `"payload"` always receives the message.
-
     **Available objects**: `node` (`send`, `error`, `warn`, `log`, `status`, `done`, `after`,
     `every`, `display`, `on("close", …)`), `context`, `flow`, `global_` (`get`, `set`, `keys`),
     `env("NAME")`, `state`, a dict that survives a restart, and `display(value)`, which shows a
     value below the node, as in a notebook.
+
+    **Tables**: `def handle(df: pd.DataFrame)` receives the table in `payload` and returns a table,
+    as in the *pipe* node. Code that names `"payload"` always receives the message.
 
     **Files and imports**: relative paths are resolved against the flow's folder (`node.folder`),
     and `import helpers` finds `helpers.py` there. A new run or deployment loads it if it changed.
