@@ -345,8 +345,9 @@ class LiveRun(ExtendedRun):
         engine_loop().call(self._run.inject, *self._addressed(node, msg))
 
     def _post(self, node: str, msg: Message | Any = None) -> None:
-        """Like `send`, but return at once, so that the canvas can still stop a step that blocks."""
-        engine_loop().post(self._run.inject, *self._addressed(node, msg))
+        """Like `send`, but without a time limit return at once, so that Stop still works."""
+        deliver = engine_loop().call if self._run.has_time_limit else engine_loop().post
+        deliver(self._run.inject, *self._addressed(node, msg))
 
     def _addressed(self, node: str | NodeId, msg: Message | Any) -> tuple[str, Message]:
         """Return the ID of a node that can take a message, and the message."""
