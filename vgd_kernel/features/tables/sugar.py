@@ -20,9 +20,9 @@ from vgd_kernel.features.tables.columns import (
     formula_of,
 )
 from vgd_kernel.features.tables.data_names import DATA_NAMES
-from vgd_kernel.features.tables.form_rows import tidy_rows
 from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
+from vgd_kernel.model import Node
 from vgd_kernel.model.builder.parameters import (
     Fields,
     Parameter,
@@ -246,6 +246,13 @@ _ORDER = Parameter(
 )  # fmt: skip
 
 
+def _tidy_rows(node: Node, field: str, is_new: bool) -> list[dict[str, Any]]:
+    # only the canvas needs it, and it imports the types of several steps
+    from vgd_kernel.features.tables.form_rows import tidy_rows
+
+    return tidy_rows(node, field, is_new)
+
+
 def _write_arguments(arguments: Mapping[str, Any]) -> Fields:
     for name, value in arguments.items():
         if not _is_json(value):
@@ -377,6 +384,6 @@ _METHODS = {
 }  # fmt: skip
 
 SUGAR = {
-    type: replace(_METHODS.get(type, Sugar()), tidy_rows=tidy_rows, data_name=DATA_NAMES.get(type))
+    type: replace(_METHODS.get(type, Sugar()), tidy_rows=_tidy_rows, data_name=DATA_NAMES.get(type))
     for type in _METHODS | DATA_NAMES
 }
