@@ -29,10 +29,10 @@ lab: $(STAMPS)/install ## set everything up and open JupyterLab on the first not
 demo: $(STAMPS)/install ## run the first notebook without a browser and print its results
 	@$(BIN)/python tests/tools/demo.py
 
-test: $(STAMPS)/install ## run the unit tests, in 6 minutes (ARGS="tests/model -x": these tests instead)
+test: $(STAMPS)/install ## run the unit tests, in 6 to 7 minutes (ARGS="tests/model -x": these tests instead)
 	@$(RUN_TESTS) unit $(ARGS)
 
-test-integration: $(STAMPS)/install ## run the tests with servers, a browser and models, in 20 minutes
+test-integration: $(STAMPS)/install ## run the tests with servers, a browser and models, in about an hour
 	@$(RUN_TESTS) integration $(ARGS)
 
 test-long: $(STAMPS)/install ## run the tests that are too slow for every commit (ARGS="-k operator")

@@ -39,7 +39,7 @@ NO_TESTS = 5
 """The exit code of pytest when all tests of a part are in other tiers."""
 
 ARTIFACTS = Path("tests/artifacts")
-BUDGET_S = {"unit": 6 * 60, "integration": 20 * 60, "long": 120 * 60}
+BUDGET_S = {"unit": 7 * 60, "integration": 60 * 60, "long": 120 * 60}
 """A longer run gets a warning, but does not fail: the machine may be slow or busy."""
 
 AT_ONCE = {"unit": 8, "integration": min((os.cpu_count() or 1) + 2, 8), "long": 3}
