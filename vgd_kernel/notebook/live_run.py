@@ -103,7 +103,7 @@ State = str | Path | Mapping[str, Any] | None
 """A file or folder that persists node state and context, or a snapshot to resume from."""
 
 Mode = Literal["live", "canvas", "job"]
-"""Who drives a run. With ``live``, code does, and the watchdog limits each step. A batch that the
+"""The kind of a run. Code starts a ``live`` one, whose steps the watchdog limits. A batch that the
 ``canvas`` starts has no time limit. A ``job`` never has one, and ends when it is idle."""
 
 logger = logging.getLogger(__name__)

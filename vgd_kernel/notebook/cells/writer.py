@@ -49,7 +49,7 @@ _PASSES = 3
 """An edit can leave work for an earlier phase, as when a config node goes with its last user."""
 
 Positions = Literal["python", "canvas", "code"]
-"""Who positions the nodes of an edit. With ``code``, they get the places of a new execution."""
+"""The source of an edit's node positions. With ``code``, they are those of a new execution."""
 
 _LATER = ("order", "g", "nodes")
 """Fields that depend on the finished graph."""

@@ -69,8 +69,10 @@ class _Planner:
         if cls is None or start not in self._entries:
             return {}
         renames = renames_between(cls.load(before), cls.load(self._entries[start]))
+        if not renames:
+            return renames
         outputs: dict[str, Renames] = {start: renames}
-        for id in self._steps_after(start) if renames else ():
+        for id in self._steps_after(start):
             inputs = {sender: outputs.get(sender, {}) for sender in self._senders[id]}
             if not any(inputs.values()):
                 continue
