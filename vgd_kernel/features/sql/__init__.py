@@ -7,12 +7,16 @@ only when a database needs it.
 - `service`: opens a database, on its own thread (`threaded`) or in a sandbox (`confined`).
 - `session`: transactions and limits. `sqlite`, `duckdb_driver`, `remote`: the drivers.
 - `postgres_parameters`: lets PostgreSQL infer the types of parameters.
-- `statements`: splits SQL, binds placeholders and analyzes column usage.
+- `statements`: splits SQL and binds placeholders.
+- `syntax`: parses it with sqlglot, for `effects` (what it changes) and `column_use`.
 - `incoming`: the tables of a message. `results`: converts result rows for messages.
-- `times`: time zones and time comparison.
+- `losses`: warnings about values that *Write to table* cannot store unchanged.
+- `times`, `sqlite_times`: time zones and time comparison.
 - `functions`: the SQL functions ``embed``, ``similar`` and ``complete``, which call models.
 """
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "documents", "tables"), libraries=("duckdb", "psycopg"))
+FEATURE = Feature(
+    requires=("ai", "documents", "tables"), libraries=("duckdb", "psycopg", "sqlglot")
+)

@@ -72,9 +72,9 @@ class ConfinedConnection:
             lambda: [Fetched.unpacked(*each).result(database) for each in packed]
         )
 
-    async def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
+    async def tables(self) -> list[dict[str, Any]]:
         async with self._lock:
-            return await self._rounds(None, list(sampled))
+            return await self._rounds(None, [])
 
     async def close(self) -> None:
         await self._place.close()
@@ -152,13 +152,13 @@ def serve(
     answers: Sequence[Sequence[Any]],
     ids: Sequence[str] = (),
 ) -> dict[str, Any]:
-    """Run a script in a worker; without one, list the tables and sample those in ``messages``."""
+    """Run a script in a worker; without one, list the tables."""
     database = session.database
     try:
         if sql is None:
             session.functions.begin(answers)
         results = (
-            session.tables(messages)
+            session.tables()
             if sql is None
             else session.run(
                 sql, [_unpacked(*each) for each in messages], Fetched.packed, answers, ids
@@ -167,7 +167,7 @@ def serve(
     except SandboxError as error:
         return {"error": str(error), "kind": error.kind}
     except SqlError as error:
-        return {"error": [str(error), error.code], "kind": ""}
+        return {"error": [str(error), error.code, error.is_undefined], "kind": ""}
     finally:
         if database.engine == "duckdb" and database.file:
             session.close()  # the workers of other nodes wait for the file

@@ -25,7 +25,7 @@ import duckdb
 import numpy as np
 import pyarrow
 
-from vgd_kernel.features.sql.duckdb_files import MAY_READ_FILE, dropped_times, file_views
+from vgd_kernel.features.sql.column_use import placeholder_types
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import NUMERIC, SHARED_KEYS, Incoming, as_json, quoted
 from vgd_kernel.features.sql.model import (
@@ -36,7 +36,8 @@ from vgd_kernel.features.sql.model import (
     statement_refusal,
 )
 from vgd_kernel.features.sql.results import NANOSECONDS, Fetched
-from vgd_kernel.features.sql.statements import Statement, inserted_names, tokens_of
+from vgd_kernel.features.sql.statements import Statement, tokens_of
+from vgd_kernel.features.sql.syntax import tree_of, why_unparsed
 from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
@@ -68,6 +69,10 @@ _COLUMNS = """SELECT if(schema_name = 'main', '', schema_name || '.') || table_n
 _HAS_TABLE = """SELECT table_name FROM information_schema.tables WHERE lower(table_name) = lower(?)
     AND table_schema IN ('main', current_schema())"""
 _CONVERTED = 'Column "{}" is stored as {}, not {}, which may drop fields or change values.'
+_UNCONVERTED = (
+    "Lists and objects are not converted to JSON for text columns, nor zoned times to their own "
+    "day for DATE columns, because {}. Convert such parameters before this node."
+)
 _ARROW_MARKERS = {"TIME WITH TIME ZONE": "TIME OFFSET", "UUID": "UUID TEXT"}
 _NESTED_UUID = re.compile(r"\bUUID[\[,)]")
 _numbers = count()
@@ -75,7 +80,6 @@ Rows = Sequence[Sequence[Any]]
 
 
 SOURCE = "vgd_rows"
-_MAY_READ_VIEW = re.compile(rf"(?i)(?<!delete )\b(from|join|using)\b(?!\s+(payload|{SOURCE})\b)")
 
 _SCALARS = (int, float, str, bytes, date, time_of_day, timedelta, Decimal)
 _ROW_BY_ROW = frozenset({"select", "from", "default", "complete"})
@@ -94,6 +98,7 @@ class DuckDriver:
         self._registered: list[str] = []
         self._loaded: dict[str, dict[str, str]] = {}
         self._own_zone: tuple[str, ...] = ()
+        self._warnings: set[str] = set()
         self._kinds: dict[str, str] = {}
         self._targets = lru_cache(64)(self._find_targets)
         self._is_sealed = self._in_transaction = False
@@ -125,6 +130,8 @@ class DuckDriver:
             del config["enable_external_access"]  # `connect` switches it off
         while True:
             try:
+                if database.is_write_denied:  # even opening it otherwise may write a checkpoint
+                    return duckdb.connect(database.file, read_only=True, config=config)
                 try:
                     return duckdb.connect(database.file or ":memory:", config=config)
                 except (duckdb.IOException, duckdb.ConnectionException):
@@ -180,7 +187,7 @@ class DuckDriver:
         if statement.verb == "create":
             text = _VEC0.sub(r"CREATE TABLE \1", text, count=1)  # arrays need no extension here
         kind = self._kind(text, statement.verb)
-        arguments, by_key = values, dict(zip(statement.keys, values, strict=True))
+        by_key = dict(zip(statement.keys, values, strict=True))
         values = [x.tolist() if hasattr(x, "tolist") else x for x in by_key.values()]
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
@@ -206,18 +213,8 @@ class DuckDriver:
             self._mark_changed_times(text, values, rows, declared)
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
-                fetched = Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
-            else:
-                fetched = Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
-            if fetched.changed:
-                fetched.warnings.update(self._nested_changes(statement, arguments))
-            if fetched.changed or kind in ("COPY", "CREATE"):
-                views = file_views(cursor, text) if _MAY_READ_VIEW.search(text) else []
-                if views or MAY_READ_FILE.search(text):
-                    fetched.warnings.update(
-                        dropped_times(cursor, text, values, self._types(), views)
-                    )
-            return fetched
+                return Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
+            return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
         return Fetched(columns, rows, declared=declared)
 
     def _mark_changed_times(self, text: str, values: Any, rows: Rows, declared: list[str]) -> None:
@@ -238,17 +235,25 @@ class DuckDriver:
         for row in () if statement.is_query else converted:
             for at, value in enumerate(row):
                 if isinstance(value, list | tuple | dict) or getattr(value, "tzinfo", None):
-                    type = self._targets(statement).get(f"${at}")
+                    type = self._targets(statement).get(at)
                     if isinstance(value, datetime) and type == "DATE":
                         keys[at], row[at] = f"${at}", value.date()
                     elif not hasattr(value, "tzinfo") and type in ("VARCHAR", "JSON"):
                         keys[at], row[at] = f"${at}", as_json(value)
         return replace(statement, keys=tuple(keys)), converted
 
-    def _find_targets(self, statement: Statement, incoming: Sequence[str] = ()) -> dict[str, str]:
-        """Return the type that stores each incoming column, and each placeholder ($0, $1, …)."""
-        text = statement.with_marks(f"${at} " for at in range(len(statement.keys)))
-        return dict(inserted_names(text, "duckdb", self._types(), incoming))
+    def _find_targets(self, statement: Statement) -> dict[int, str]:
+        """Return the type that stores each placeholder, by position."""
+        if (tree := tree_of(statement, "duckdb")) is not None:
+            return placeholder_types(tree, self._types())
+        if statement.verb in ("insert", "update", "merge", "with"):
+            self._warnings.add(_UNCONVERTED.format(why_unparsed()))
+        return {}
+
+    def take_notices(self) -> set[str]:
+        """Return the warnings about parameters since the last call."""
+        warnings, self._warnings = self._warnings, set()
+        return warnings
 
     def _types(self) -> dict[str, dict[str, str]]:
         tables: dict[str, dict[str, str]] = {}
@@ -327,32 +332,18 @@ class DuckDriver:
         self.unload(SOURCE)
         return warnings
 
-    def _changes(self, name: str, type: str, query: str, *values: Any) -> list[str]:
+    def _changes(self, name: str, type: str, query: str) -> list[str]:
         """Return a warning if casting a query's nested values to a column type changes them."""
         if type in ("", "JSON", "VARCHAR") or (NUMERIC.match(type) and type.endswith("[]")):
             return []  # `losses` checks numbers, and allows for binary noise
         cells, run = f"FROM ({query}) cells(cell) SELECT", self._connection.execute
-        own = next((x for (x,) in run(f"{cells} typeof(cell) LIMIT 1", values).fetchall()), type)
+        own = next((x for (x,) in run(f"{cells} typeof(cell) LIMIT 1").fetchall()), type)
         back = f"TRY(cast_to_type(cell::{type}, cell))"
         differs = f"{cells} 1 WHERE {back} IS DISTINCT FROM cell LIMIT 1"
         with contextlib.suppress(duckdb.BinderException):  # there is no way back
-            if own == type or not run(differs, values).fetchall():
+            if own == type or not run(differs).fetchall():
                 return []
         return [_CONVERTED.format(name, type, own)]
-
-    def _nested_changes(self, statement: Statement, values: Sequence[Any]) -> Iterator[str]:
-        """Yield `_changes` warnings for the columns and parameters that a statement stored."""
-        for at, value in enumerate(values):
-            if isinstance(value, list | tuple | dict):
-                type, name = self._targets(statement).get(f"${at}", ""), str(statement.keys[at])
-                yield from self._changes(name, type, "SELECT $1", value) if "(" in type else ()
-        for table, columns in self._loaded.items():
-            nested = {name.lower(): name for name, own in columns.items() if own == "JSON"}
-            names = tuple(map(str.lower, columns))
-            for key, type in self._targets(statement, names).items() if nested else ():
-                if column := nested.get(key):
-                    query = f"FROM {quoted(table)} SELECT {quoted(column)}"
-                    yield from self._changes(column, type, query)
 
     def _refuse_rounding(self, table: Incoming, types: dict[str, str]) -> None:
         """Raise if a column, which an earlier table may have created, has too few decimals."""
@@ -425,7 +416,11 @@ class DuckDriver:
             )
         if self._database.is_confined and isinstance(error, duckdb.OutOfMemoryException):
             return SandboxError(f"The SQL exceeded its memory limit. {text}", "memory")
-        if self._database.read_only and "read-only" in text:
+        if (
+            self._database.read_only
+            and "read-only" in text
+            and not isinstance(error, duckdb.IOException)
+        ):
             return read_only_error(self._database)
         if "Could not set lock" in text:
             advice = "A DuckDB file can be open in only one process at a time."
@@ -433,7 +428,7 @@ class DuckDriver:
         if re.search("Overflow in .*(DECIMAL|HUGEINT)", text):
             advice = "Round long decimals, such as quotients, first: decimal(…, 6) in a formula."
             text = f"{text.rstrip('.')}. It calculates with 38 digits. {advice}"
-        return SqlError(f"DuckDB: {text}")
+        return SqlError(f"DuckDB: {text}", is_undefined="does not exist" in text)
 
     def interrupt(self) -> None:
         with contextlib.suppress(AttributeError, duckdb.ConnectionException):  # it is not open

@@ -59,8 +59,9 @@ class Incoming(NamedTuple):
             table with its name takes precedence.
         mentions: For a server, `Script.names` of the script that reads it.
         uneven: For DuckDB, the JSON of the columns whose objects have different keys.
-        losses: Warnings about nanoseconds, and about nested types that JSON does not have; also
-            the notice of `WIDER_TYPES`.
+        losses: Warnings about what any use of the table loses, such as nanoseconds.
+        nested_losses: Warnings by column, which apply if its nested values are used or stored.
+        notes: The types that a new stored table would change.
         source_types: Maps column names to Arrow types; empty for rows, which declare none.
     """
 
@@ -73,6 +74,8 @@ class Incoming(NamedTuple):
     uneven: Mapping[str, list[str | None]] = {}
     losses: Sequence[str] = ()
     source_types: Mapping[str, str] = {}
+    nested_losses: Mapping[str, Sequence[str]] = {}
+    notes: Sequence[str] = ()
 
     def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
@@ -252,8 +255,11 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         zones = [array.type.tz for array in arrays.values() if getattr(array.type, "tz", None)]
         own = {} if isinstance(value, list) else {x: str(arrays[x].type) for x in arrays}
         arrays = {column: _in_microseconds(array) for column, array in arrays.items()}
-        losses = [*_lost_nanoseconds(arrays, dialect), *_widened(own, columns, dialect)]
-        losses += _lost_orders(value)
+        losses = [*_lost_nanoseconds(arrays, dialect), *_lost_orders(value)]
+        notes = list(_widened(own, columns, dialect))
+        table = Incoming(
+            name, columns, [], is_optional, zones, losses=losses, source_types=own, notes=notes
+        )
         if dialect == "duckdb":
             nested = {x: _objects(typed, x) for x in arrays if "struct<" in str(arrays[x].type)}
             uneven = {
@@ -263,8 +269,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
             }
             data = pyarrow.table(arrays)
             zoned = (field.name for field in data.schema if _NESTED_ZONE.search(str(field.type)))
-            losses += map(DROPS_NESTED_ZONE.format, zoned)
-            return Incoming(name, columns, data, is_optional, zones, (), uneven, losses, own)
+            by_column = {column: [DROPS_NESTED_ZONE.format(column)] for column in zoned}
+            return table._replace(data=data, uneven=uneven, nested_losses=by_column)
         cells = [
             (type == "JSON" and _as_json_cells(_objects(value, column)))
             or _cells(column, arrays[column], type, dialect)
@@ -274,9 +280,8 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
         if not is_optional:
             raise
         return Incoming(name, {}, str(error), is_optional)  # it matters only if it is loaded
-    losses += [text for x, array in arrays.items() for text in json_losses(x, array)]
-    rows = [*zip(*cells, strict=True)]
-    return Incoming(name, columns, rows, is_optional, zones, losses=losses, source_types=own)
+    by_column = {column: list(json_losses(column, array)) for column, array in arrays.items()}
+    return table._replace(data=[*zip(*cells, strict=True)], nested_losses=by_column)
 
 
 def _widened(own: Mapping[str, str], types: Mapping[str, str], dialect: str) -> Iterable[str]:

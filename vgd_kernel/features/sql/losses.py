@@ -1,42 +1,27 @@
-"""Warns when a database column's type would alter the values that an sql node writes to it."""
+"""Warns of values that *Write to table* cannot store unchanged in a column's type.
+
+The user's own statements are not checked: they mean what their engine says.
+"""
 
 from __future__ import annotations
 
 import re
-from collections import ChainMap
-from collections.abc import Iterable, Iterator, Mapping
-from contextlib import suppress
-from datetime import date, datetime, timedelta
+from collections.abc import Iterator, Mapping
+from datetime import date, timedelta
 from decimal import Decimal
 from itertools import islice
 from numbers import Number
 from typing import Any
 
-from vgd_kernel.features.sql.incoming import (
-    NUMERIC,
-    SETS_ZONE,
-    TEMPORAL,
-    TIME_OF_DAY,
-    is_table,
-    quoted,
-)
-from vgd_kernel.features.sql.model import WITH_LOCAL_DATES, Arguments, Database
+from vgd_kernel.features.sql.incoming import NUMERIC, TEMPORAL
 from vgd_kernel.features.sql.results import NANOSECONDS
-from vgd_kernel.features.sql.statements import inserted_names, scalar, tokens_of, words_of
-from vgd_kernel.features.tables.stored_times import (
-    DATES_AS_TEXT,
-    ISO_TIME,
-    LOCAL_DATE,
-    has_local_dates,
-    time_conflict,
-)
+from vgd_kernel.features.sql.statements import scalar
 
 CHECKED_ROWS = 20_000
 
 _SCALE = re.compile(r"\w*INT(?:EGER)?\b|(?:DECIMAL|NUMERIC)\(\d+, ?(\d+)\)")
-TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
+_TEXT = re.compile(r"(?i)(TINY|MEDIUM|LONG)?TEXT|N?(VAR)?CHAR")
 _OTHERS = re.compile(r"YEAR|MONEY|BOOLEAN")
-_NO_TEXT = re.compile(rf"{NUMERIC.pattern}|BOOL")
 _NUMBER = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 _SINGLE = ("REAL", "FLOAT")
 _EXACT = {"double": "DOUBLE", "int64": "BIGINT$", "string": "TEXT|VARCHAR"}
@@ -54,11 +39,7 @@ _REPLACED = (  # a type, the values that it replaces, and how
 _POSITIONS = "takes a number as a position in its list. Convert the numbers to text first"
 _ADDS_ZERO = 'turns a float such as 4711 into "4711.0". Convert it to integers, then to text'
 _AS_TEXT = "sorts numbers, dates and booleans as text. Change its type, or send text"
-_MIXES_FORMATS = 'now mixes them with ISO dates. Match the formats with "dates and text"'
 _MERGES = "turns text such as +49, 3.10 or 24E01 into numbers. Store codes as TEXT"
-_KEEPS_TEXT = "in SQLite keeps text that is no number, and counts it as 0 or false. Convert it"
-_KEEPS_TIME = "in SQLite keeps a time of day, so it equals no day. Store date() of it instead"
-_GETS_SECONDS = "in SQLite gets durations as seconds. Store time(x, 'unixepoch') instead"
 _DROPS_ZONE = (
     "does not keep the time zone, so a time may be returned on another day. Store the local day "
     'too, or convert the times to UTC with "dates and text"'
@@ -68,164 +49,43 @@ _NO_ZONE = (
     "and store them as TIMESTAMPTZ"
 )
 _NO_ZONE_OF_DAY = "drops the time zone, and may shift the day. Store only the local day"
-_OTHER_ZONE = "may not keep the times in their own time zone. Convert them to text first"
-_CONVERTED_ELSEWHERE = (
-    'Column "{}" is converted in the session\'s time zone, not in its own, so a time may fall on '
-    'another day. Convert it first with "dates and text", or set the time zone in the setup SQL.'
-)
-_CONVERSION = (
-    r"\b(date\w*|year|month|day\w*|week|hour|strftime|to_char|concat) \( ('[^']*' , )?{0} [,)]"
-    r"| {0} (as |[: ]*)(date|time|timestamp|text|varchar) (?!with )| from {0} \)| {0} \||\| {0} "
-)
 _READ_WITHOUT_NS = "is read back without nanoseconds. To keep them, store the times as TEXT"
 _CLOCK = re.compile(r":\d\d[.\d]*\s*(?i:[AP]M\b\s*)?([A-Za-z][-+:/\w]*|[-+]\d[\d:]*)?$")
-_OWN_DAY = r"(as|::) date\b|\b(date|date_trunc|to_date|make_date) \("
-_OWN_TIME = rf"{_OWN_DAY}|(as|::) time(stamp)?\b|\btime ?zone\b"
-_CONSTANT = re.compile(r"(current_\w+|now \( \)|null|default|(\w+ )?'[^']*')$")
-_NESTED_TIME = re.compile(r"\b(DATE|TIMESTAMP\w*(?:\(\d\))?(?: WITH(?:OUT)? TIME ZONE)?)(?=[\[,)])")
-_INDIRECT = re.compile(r"\( (select|from|values|with) | union |;.")
-_RENAMES = re.compile(r" (from|join) \w+ (as )?(?!where|on|using|join|union)\w+ \( | \( table ")
-_TIME_LOSSES = ("drops the time", "drops the UTC", "drops fractions", "assumes the session")
-_UNCHECKED = (
-    'Column "{}" may be stored as {}, which {}. If the SQL is meant to do this, CAST the stored '
-    "value to that type."
-)
 
 
-def losses(
-    message: Arguments, sql: str, database: Database, tables: Mapping[str, Any]
-) -> Iterator[str]:
-    """Yield the warnings for a message; ``tables`` has the column types, by lowercase names."""
-    payload, words = message.payload, words_of(sql, database.dialect)
-    named = payload if isinstance(payload, Mapping) and not database.table else {"payload": payload}
-    read = [x for name, x in named.items() if database.table or str(name).lower() in words]
-    values = message.values
-    if isinstance(values, list | tuple) and "?" in words and not is_table(values):
-        values = {f"?{number}": value for number, value in enumerate(values, 1)}
-    inputs = read if database.table else [*filter(is_table, read), values]
-    sources = list(map(columns_of, inputs))
-    columns = ChainMap(*sources)
-    marked = _with_names(sql, database.dialect, list(sources[-1])) if "?" in words else sql
-    inserted = list(inserted_names(marked, database.dialect, tables, list(sources[0])))
-    yield from _unchecked_times(inserted, columns, marked, database.dialect)
-    has_zones = database.dialect in ("duckdb", "postgresql")
-    bound = {x for x in sources[-1] if "?" in words or re.search(rf'(?i):"?{re.escape(x)}\b', sql)}
-    for name in sorted(bound) if has_zones and not SETS_ZONE.search(database.setup) else ():
-        is_converted = re.search(_CONVERSION.format(re.escape(name)), f"{' '.join(words)} ")
-        if is_converted and _has_offset(sources[-1][name]):
-            yield _CONVERTED_ELSEWHERE.format(name)
-    adds_zero = database.engine != "server" or (database.table and database.dialect != "mysql")
-    for name, type in tables.get(database.table.lower(), {}).items() or inserted:
-        cells, effect = _cells(columns.get(name, ()), type), ""
-        if type in _SINGLE and str(getattr(columns.get(name), "dtype", "")).lower() == "float32":
-            continue
-        if database.dialect == "sqlite" and TEMPORAL.match(type) and not database.table:
-            yield from _time_conflicts(name, columns.get(name, ()), type)
-        if TEXT.match(type) and _has_local_dates(columns.get(name, ())):
-            yield DATES_AS_TEXT.format(quoted(name))
-        if type.endswith(WITH_LOCAL_DATES) and any(map(_is_iso, columns.get(name, ()))):
-            effect = _MIXES_FORMATS
-        elif (
-            TEXT.match(type) and database.dialect != "sqlite" and _has_offset(columns.get(name, ()))
-        ):
-            zones = {str(time.tzinfo) for each in columns.values() for time in _zoned(each)}
-            effect = _OTHER_ZONE if name in bound or len(zones) > 1 else ""
-        elif TEXT.match(type) and adds_zero:
-            effect = _ADDS_ZERO if any(map(_is_whole_float, cells)) else ""
-        elif type in ("ENUM", "SET") and database.dialect == "mysql":
-            effect = _POSITIONS if any(re.fullmatch(r"[\d.]+", repr(x)) for x in cells) else ""
-        elif type.upper() == "DATE" and database.dialect == "sqlite":
-            effect = (
-                _KEEPS_TIME if any(re.search(r"[T ][0:.]*[1-9]", str(x)) for x in cells) else ""
-            )
-        elif TIME_OF_DAY.match(type) and database.dialect == "sqlite" and not database.table:
-            effect = _GETS_SECONDS if any(map(_is_duration, cells)) else ""
-        elif re.match(r"(DATE|TIME|INTERVAL)[^[]*$", type):
-            is_fine = "[ns" in str(getattr(columns.get(name), "dtype", ""))
-            texts = map(str, cells if is_fine or database.dialect != "sqlite" else ())
-            effects = (x for text in texts for x in _time_effects(text, type, database.dialect))
-            yield from (
-                f'Column "{name}" is stored as {type}, which {x}.' for x in dict.fromkeys(effects)
-            )
-        elif NUMERIC.match(type) or (database.dialect != "sqlite" and _OTHERS.match(type)):
-            acts_as = type
-            if database.dialect == "sqlite":  # it has neither scales nor small floats
-                acts_as = "DOUBLE" if re.search(r"(?i)REAL|FLOA|DOUB", type) else "NUMERIC"
-            effect = next(filter(None, (_effect(str(x), acts_as, database) for x in cells)), "")
-        if not effect and database.table and TEXT.match(type):
-            effect = _AS_TEXT if any(map(_is_typed, _cells(columns.get(name, ()), type))) else ""
-        elif not effect and database.dialect != "sqlite" and TEXT.match(type):
-            effect = _AS_TEXT if any(map(_is_date, _cells(columns.get(name, ()), type))) else ""
-        elif not effect and database.dialect == "sqlite" and _NO_TEXT.match(type):
-            effect = _KEEPS_TEXT if any(map(_is_word, _cells(columns.get(name, ()), type))) else ""
-        if not effect and database.table and NUMERIC.match(type):
-            effect = _MERGES if any(map(_is_code, _cells(columns.get(name, ()), type))) else ""
-        if effect:
+def losses(table: Any, types: Mapping[str, str], dialect: str) -> Iterator[str]:
+    """Yield the warnings for a written table; ``types`` are the stored ones, by lowercase names."""
+    columns = _columns_of(table)
+    for name, type in types.items():
+        for effect in dict.fromkeys(_column_effects(columns.get(name, ()), type, dialect)):
             yield f'Column "{name}" is stored as {type}, which {effect}.'
 
 
-def _has_local_dates(column: Any) -> bool:
-    if not isinstance(column, list | tuple):
-        import pyarrow as pa
-        import pyarrow.compute as pc
-
-        with suppress(pa.ArrowException, OverflowError, TypeError):  # nested, or of several types
-            texts = pa.table([column], ["cell"])["cell"].cast(pa.large_string())
-            return bool(pc.any(pc.match_substring_regex(texts, LOCAL_DATE.pattern)).as_py())
-    return has_local_dates(column)
-
-
-def _time_conflicts(name: str, column: Any, type: str) -> list[str]:
-    """Return the warnings about text in an SQLite time column, which may have had no rows."""
-    cells = (x.as_py() if hasattr(x, "as_py") else x for x in _cells(column, type))
-    texts = [cell for cell in cells if isinstance(cell, str) and cell]
-    return sorted({time_conflict(x, texts[0], quoted(name), type.upper()) for x in texts} - {""})
-
-
-def _with_names(sql: str, dialect: str, names: list[str]) -> str:
-    """Return the SQL with each ``?`` replaced by the name of its value, if their numbers agree."""
-    tokens, marks = tokens_of(sql, dialect), (':"{}"'.format(x.replace('"', '""')) for x in names)
-    if tokens.count("?") != len(names):
-        return sql
-    return "".join(f" {next(marks)} " if word == "?" else word for word in tokens)
-
-
-def _unchecked_times(
-    inserted: list[tuple[str, str]], columns: Mapping[str, Any], sql: str, dialect: str
-) -> Iterator[str]:
-    """Warn of times and zones that may reach a narrower column through an expression or query."""
-    nested = [(x, own) for x, type in inserted for own in _NESTED_TIME.findall(type)]
-    for source, type in [*inserted, *dict.fromkeys(nested)]:
-        is_time = re.match("(?i)DATE|TIME", type) and "[" not in type
-        is_checked = source in columns and (source, type) not in nested
-        if is_checked or not is_time or _CONSTANT.match(source):
-            continue
-        if re.search(_OWN_DAY if type == "DATE" else _OWN_TIME, source):
-            continue
-        words, names = words_of(sql, dialect), columns.keys() & {source, *words_of(source, dialect)}
-        has_all = "*" in source.split()[-1:] or _RENAMES.search(text := " ".join(words))
-        if has_all or (not names and (source in ("", "?") or _INDIRECT.search(text))):
-            names = {
-                x for x in columns if has_all or not {x, "*", "?", "columns"}.isdisjoint(words)
-            }
-            names -= {name for name, target in inserted if target}
-        for name in sorted(names):
-            texts = filter(_CLOCK.search, map(str, _leaves(_cells(columns[name], type))))
-            effects = {
-                x.split(".")[0] for text in texts for x in _time_effects(text, type, dialect)
-            }
-            for effect in sorted(x for x in effects if x.startswith(_TIME_LOSSES)):
-                yield _UNCHECKED.format(name, type, effect)
-
-
-def _leaves(cells: Iterable[Any]) -> Iterator[Any]:
-    """Yield cells, with the items of lists and objects in their place."""
-    for cell in cells:
-        if isinstance(cell, Iterable) and not isinstance(cell, str | bytes):
-            items = cell.as_py() or () if hasattr(cell, "as_py") else cell
-            yield from _leaves(items.values() if isinstance(items, Mapping) else items)
-        else:
-            yield cell
+def _column_effects(column: Any, type: str, dialect: str) -> Iterator[str]:
+    cells, dtype = _cells(column, type), str(getattr(column, "dtype", "")).lower()
+    if _TEXT.match(type):
+        if dialect != "mysql" and any(map(_is_whole_float, cells)):
+            yield _ADDS_ZERO
+        elif any(map(_is_typed, _cells(column, type))):
+            yield _AS_TEXT
+    elif type in ("ENUM", "SET") and dialect == "mysql":
+        if any(isinstance(_plain(cell), Number) for cell in cells):
+            yield _POSITIONS
+    elif re.match(r"(DATE|TIME|INTERVAL)[^[]*$", type):
+        if dialect != "sqlite" or "[ns" in dtype:
+            for cell in cells:
+                yield from _time_effects(str(cell), type, dialect)
+    elif type in _SINGLE and dtype == "float32":
+        return
+    elif NUMERIC.match(type) or (dialect != "sqlite" and _OTHERS.match(type)):
+        acts_as = type
+        if dialect == "sqlite":  # it has neither scales nor small floats
+            acts_as = "DOUBLE" if re.search(r"(?i)REAL|FLOA|DOUB", type) else "NUMERIC"
+        effects = (_number_effect(str(cell), acts_as, dialect) for cell in cells)
+        if effect := next(filter(None, effects), ""):
+            yield effect
+        elif NUMERIC.match(type) and any(map(_is_code, _cells(column, type))):
+            yield _MERGES
 
 
 def _cells(column: Any, type: str) -> Iterator[Any]:
@@ -254,26 +114,12 @@ def _cells(column: Any, type: str) -> Iterator[Any]:
     yield from examples["cell_one"].to_pylist()
 
 
-def _zoned(column: Any) -> Iterator[datetime]:
-    """Yield the times with a zone, if the column starts with one."""
-    if str(getattr(column, "type", "timestamp")).startswith("timestamp"):
-        cells = (_plain(x) for x in column)
-        for cell in islice((cell for cell in cells if cell is not None), CHECKED_ROWS):
-            if not (isinstance(cell, datetime) and cell.tzinfo):
-                return
-            yield cell
-
-
-def _has_offset(column: Any) -> bool:
-    return any(time.utcoffset() for time in _zoned(column))
-
-
 def _plain(cell: Any) -> Any:
     return cell.as_py() if hasattr(cell, "as_py") else scalar(cell)
 
 
 def _is_whole_float(cell: Any) -> bool:
-    value = cell.as_py() if hasattr(cell, "as_py") else cell
+    value = _plain(cell)
     return isinstance(value, float) and value.is_integer()
 
 
@@ -283,30 +129,13 @@ def _is_typed(cell: Any) -> bool:
     return is_typed and not _is_whole_float(value)  # those have their own warning
 
 
-def _is_date(cell: Any) -> bool:
-    return isinstance(_plain(cell), date)
-
-
-def _is_duration(cell: Any) -> bool:
-    return isinstance(_plain(cell), timedelta)
-
-
-def _is_iso(cell: Any) -> bool:
-    return ISO_TIME.match(str(cell)) is not None
-
-
-def _is_word(cell: Any) -> bool:
-    value = cell.as_py() if hasattr(cell, "as_py") else cell
-    return isinstance(value, str) and not _NUMBER.fullmatch(value)
-
-
 def _is_code(cell: Any) -> bool:
     """Return whether a string would lose its spelling as a number."""
-    value = cell.as_py() if hasattr(cell, "as_py") else cell
+    value = _plain(cell)
     return isinstance(value, str) and bool(re.fullmatch(r"\+\d+|\d+([eE]\d+|\.\d*0)", value))
 
 
-def columns_of(values: Any) -> dict[str, Any]:
+def _columns_of(values: Any) -> dict[str, Any]:
     """Return the cells of a table or an object, by lowercase names."""
     if hasattr(values, "columns"):
         return {str(x).lower(): values[x] for x in getattr(values, "column_names", values.columns)}
@@ -329,8 +158,6 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
         return
     if replaced := _replacement(cell, type):
         yield replaced
-    if dialect == "postgresql" and type != "INTERVAL" and re.match(r"-?[1-9]\d* day", cell):
-        yield "wraps durations at 24 hours. Store them as INTERVAL"
     if TEMPORAL.match(type) and re.match(r"\s*\d\d?[-./]\d\d?[-./]\d", cell):
         yield 'may misread dates such as 03/04/26. Convert them first with "dates and text"'
     default = 0 if dialect == "mysql" else _DIGITS.get(type, 6)
@@ -352,14 +179,14 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
         yield "assumes the session's time zone. Give the times their own zone first"
 
 
-def _effect(cell: str, type: str, database: Database) -> str:
+def _number_effect(cell: str, type: str, dialect: str) -> str:
     if type.endswith("[]"):
         items = re.findall(r"-?\d[\d.e+-]*", cell) if NUMERIC.match(type) else ()
-        return next(filter(None, (_effect(x, type[:-2], database) for x in items)), "")
+        return next(filter(None, (_number_effect(x, type[:-2], dialect) for x in items)), "")
     if replaced := _replacement(cell, type):
         return replaced
-    if database.dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
-        return "stores 1:30:00 as 13000. Use TIME_TO_SEC() for seconds"
+    if dialect == "mysql" and re.match(r"(-?\d+ days?,? \+?)?\d+:\d\d:\d\d", cell):
+        return "stores 1:30:00 as 13000. Store durations as TIME"
     if re.match(r"0\d", cell):
         return "drops the leading zeros of codes such as 007. Store them as TEXT"
     if not _NUMBER.fullmatch(cell):
@@ -369,7 +196,7 @@ def _effect(cell: str, type: str, database: Database) -> str:
     if type.startswith("DOUBLE") and cell.lstrip("-").isdigit() and number != exact:
         return "rounds integers of this size. Store them as BIGINT or TEXT"
     is_integer = exact == exact.to_integral() and -(2**63) <= exact < 2**63
-    if is_long and (type.startswith("DOUBLE") or (database.dialect == "sqlite" and not is_integer)):
+    if is_long and (type.startswith("DOUBLE") or (dialect == "sqlite" and not is_integer)):
         return "rounds numbers to about 15 digits. Store them as TEXT"
     if (scale := _SCALE.match(type.replace("MONEY", "DECIMAL(19, 2)"))) or type in _SINGLE:
         stored = round(number, int(scale[1] or 0)) if scale else float(f"{number:.7g}")

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import Policy, Sandboxes
+from vgd_kernel.model.security.confinement import Policy, Sandboxes, how_to_grant
 from vgd_kernel.model.security.guard import Reach
 
 Engine = Literal["sqlite", "duckdb", "server"]
@@ -45,11 +45,13 @@ class SqlError(FlowError):
 
     Attributes:
         code: ``sql``, ``sql-read-only``, ``sql-rows``, ``sql-time`` or ``sql-unreachable``.
+        is_undefined: The SQL names a table or another object that the database lacks.
     """
 
-    def __init__(self, text: str, code: str = "sql") -> None:
+    def __init__(self, text: str, code: str = "sql", is_undefined: bool = False) -> None:
         super().__init__(text)
         self.code = code
+        self.is_undefined = is_undefined
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +67,7 @@ class Database:
         is_resumed: An earlier attempt has run the setup, so only its session settings run again.
         is_confined: The SQL can access only this database; `Databases.open` sets it.
         is_file_granted: The guard has allowed `file`.
+        is_write_denied: The guard allows only reading it, so the engine opens it read-only.
         readable: Further files that the guard has allowed confined DuckDB to read.
         directory: The base directory of their relative names.
         memory_mib: The memory limit in a sandbox; `Databases.open` sets it.
@@ -95,6 +98,7 @@ class Database:
     zone: str = ""
     source_types: tuple[tuple[str, str], ...] = ()
     is_resumed: bool = False
+    is_write_denied: bool = False
 
     def without_default_limits(self) -> Database:
         """Return the settings for a step that may take as long as it needs.
@@ -168,8 +172,10 @@ class Result:
         changed: The number of rows inserted, updated or deleted.
         is_cut: A preview omitted rows.
         is_repeat: The message was written before, so the script did not run.
-        warnings: Where values differ from those of the other databases.
-        schema: A number that changes with the columns of the tables that the SQL names.
+        warnings: The values that were changed or lost, and the warnings of a server.
+        schema: A number that changes with the columns of the table of *Write to table*.
+        type_warnings: The columns that keep their values, but are returned as another type.
+        notes: Changes of type that need no action.
     """
 
     columns: Sequence[str]
@@ -180,9 +186,8 @@ class Result:
     is_repeat: bool = False
     warnings: Sequence[str] = ()
     schema: int = 0
-
-
-WITH_LOCAL_DATES = " with dates that are not in ISO format"
+    type_warnings: Sequence[str] = ()
+    notes: Sequence[str] = ()
 
 
 class Connection(Protocol):
@@ -195,11 +200,8 @@ class Connection(Protocol):
         recorded already is skipped.
         """
 
-    async def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
-        """Return tables and views: ``name``, and ``columns`` as pairs of name and type.
-
-        In the ``sampled`` tables (lowercase), a text type may end with `WITH_LOCAL_DATES`.
-        """
+    async def tables(self) -> list[dict[str, Any]]:
+        """Return tables and views: ``name``, and ``columns`` as pairs of name and type."""
 
     async def close(self) -> None:
         """Interrupt any running call, and close the database."""
@@ -236,6 +238,9 @@ def statement_refusal(statement: str) -> str:
 def read_only_error(database: Database, what: str = "this statement") -> SqlError:
     if database.is_preview:
         text = f"Previews are read-only and cannot run {what}."
+    elif database.is_write_denied:
+        text = f"The sandbox allows only reading {database.file}, so the node cannot run {what}. "
+        text += how_to_grant("write", database.file)
     else:
         text = f"The node is read-only and cannot run {what}. Turn off Read-only to write."
     return SqlError(text, "sql-read-only")

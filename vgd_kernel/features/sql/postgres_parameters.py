@@ -18,7 +18,6 @@ from vgd_kernel.features.sql.statements import Statement
 
 _UNKNOWN, _TEXT, _VARCHAR, _JSON, _JSONB, _DATE = 0, 25, 1043, 114, 3802, 1082  # type OIDs
 _OPERATORS = ("*", "+", "-")
-_PARAMETER_TO_DATE = re.compile(r"(?i)\0\s*(::\s*date\b|as\s+date\s*\))|\bdate\s*\(\s*\0\s*\)")
 
 
 def _interval(value: timedelta) -> str:
@@ -105,16 +104,6 @@ def parameters_of(
             cast = "::integer "
         is_json = is_list and (takes_text or oid in (_JSON, _JSONB))
         yield number, cast, as_json(value) if is_json else value
-
-
-def casts_zoned_time_to_day(statement: Statement, values: Sequence[Any]) -> bool:
-    """Return whether a time with a zone is cast to a date, which uses the session's zone."""
-    zoned = {at for at, value in enumerate(values) if isinstance(value, datetime) and value.tzinfo}
-    if not zoned:
-        return False
-    text = "\0".join(piece.replace("\0", "") for piece in statement.pieces)
-    casts = (text.count("\0", 0, match.end()) - 1 for match in _PARAMETER_TO_DATE.finditer(text))
-    return not zoned.isdisjoint(casts)
 
 
 def takes_json(cursor: Any, statement: Statement, at: int) -> bool:

@@ -1,6 +1,6 @@
 """The SQLAlchemy driver for database servers, such as PostgreSQL, MySQL and SQL Server.
 
-It also detects the column types and strings that a server treats differently from other databases.
+It also detects the result columns whose values change on their way into Python.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ from dataclasses import replace
 from datetime import timedelta
 from decimal import Decimal
 from functools import lru_cache, partial
-from itertools import groupby, pairwise
+from itertools import groupby
 from json import loads
 from typing import Any
 
@@ -22,9 +22,9 @@ import sqlalchemy
 from sqlalchemy import exc
 
 from vgd_kernel.features.sql import mysql_tables
+from vgd_kernel.features.sql.column_use import aliases_of
 from vgd_kernel.features.sql.effects import LASTING, session_part
 from vgd_kernel.features.sql.incoming import (
-    SETS_ZONE,
     WIDEN,
     Incoming,
     as_json,
@@ -35,15 +35,13 @@ from vgd_kernel.features.sql.incoming import (
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, too_slow
 from vgd_kernel.features.sql.postgres_parameters import (
     adapt_durations,
-    casts_zoned_time_to_day,
     describe,
     parameters_of,
     takes_json,
     with_intervals,
 )
-from vgd_kernel.features.sql.results import ARRAY_OF, WIDER_TYPES, Fetched
-from vgd_kernel.features.sql.statements import Script, Statement, aliases_of, tokens_of, unquoted
-from vgd_kernel.features.sql.times import time_warnings
+from vgd_kernel.features.sql.results import ARRAY_OF, Fetched
+from vgd_kernel.features.sql.statements import Script, Statement, unquoted, words_of
 from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.security.redaction import conceal
@@ -65,6 +63,7 @@ _UNDEFINED_NAMES = ("42703", "42P01", "3F000")  # a column, a table or a schema
 _TYPE_MISMATCHES = ("42883", "42804")  # of a function or an operator, and of a column
 _MYSQL_REFUSALS = (1044, 1045, 1049, 1698)  # the account or the database name is wrong
 _MYSQL_READ_ONLY = 1792
+_MYSQL_NO_TABLE = 1146
 _MYSQL_DUPLICATE = 1062  # what INSERT IGNORE is meant to skip
 _MYSQL_COMMITS = frozenset({"create", "alter", "drop", "truncate", "rename"})
 _MYSQL_TYPES = {(1, 1): "BOOLEAN", 4: "FLOAT", 11: "TIME", 245: "JSON"}  # by code (and length)
@@ -78,27 +77,11 @@ _UNTYPED = (
     "(An empty incoming column is text, and codes may have been read as numbers. PostgreSQL "
     'converts neither: set the types in "read table".)'
 )
-_LOWERCASE = (
-    'Column "{alias}" is named "{name}" on PostgreSQL. Write AS "{alias}" for its capitals.'
-)
-_IS_TEXT = "This server reads {} as text. Write `name` for a column, and 'text' for text."
-_IS_ESCAPE = "This server reads {} in a string as an escape. For a backslash, write two."
-_IS_OR = "This server reads || as OR. To join text, use CONCAT()."
-_TIME_TYPE = re.compile(r"(?i)date|time|interval")
-_IS_ROUNDED = 'Column "{}" may be rounded: here, / and avg() add 4 digits. CAST inputs AS DOUBLE.'
 _RECREATED = (
     "The connection was replaced, and the setup has created its temporary tables again. They lack "
     "the rows that earlier messages added."
 )
-_SESSION_DAYS = (
-    "A time with a zone is cast to a date in the session's zone, so it may fall on another day. "
-    "Choose the zone with SET TIME ZONE in the setup."
-)
 _FIRST_RESULT = "The procedure returned several results. Only the first one is sent on."
-_SETTING = re.compile(
-    r"(?is)\A(\s|--[^\n]*\n|/\*(?:[^*]|\*(?!/))*\*/)*"
-    r"(set\s+(?!global\b|statement\b|password\b)|use\b|alter\s+session\b|select\s+set_config\b)"
-)
 _DOMAINS = "SELECT typname, format_type(typbasetype, typtypmod) FROM pg_type WHERE typtype = 'd'"
 _INTEGERS = ("smallint", "integer", "bigint", "boolean")  # COPY takes 1 for these, but not 1.0
 
@@ -120,7 +103,6 @@ _COLUMN_TYPES = """SELECT attname, format_type(coalesce(nullif(typbasetype, 0), 
     WHERE attrelid = to_regclass(%s) AND attnum > 0"""
 
 
-_CHAR = 1042  # a type OID
 _PLAIN_TYPES = {
     "bool": "BOOLEAN", "int2": "BIGINT", "int4": "BIGINT", "int8": "BIGINT", "oid": "BIGINT",
     "float4": "DOUBLE", "float8": "DOUBLE", "json": "", "jsonb": "", "record": "",
@@ -144,13 +126,11 @@ class ServerDriver:
         self._idle: sqlalchemy.Connection | None = None  # psycopg's, between two transactions
         self._raw: Any = None
         self._settings: list[Statement] = []
-        self._mode = ""  # MySQL's sql_mode
         self._described = lru_cache(64)(self._describe)
         self._originals: dict[tuple[int, str], str] = {}  # incoming columns by table OID and name
         self._temporary: list[str] = []  # MySQL's rollback does not drop these tables
         self._is_mysql = database.dialect == "mysql"
         self._columns: Sequence[Any] = ()  # names and types, of the tables that the SQL names
-        self._times: set[str] = set()  # MySQL's date and time columns among these and incoming ones
         self._kill = ""  # the statement that interrupts MySQL
         self._verbs: list[str] = []  # of the transaction so far
         self._notices: set[str] = set()
@@ -207,7 +187,7 @@ class ServerDriver:
         if dialect == "postgresql":  # holds even when this process is gone
             connection.exec_driver_sql(limit)
         if dialect == "mysql":
-            id, self._mode = connection.exec_driver_sql("SELECT connection_id(), @@sql_mode").one()
+            id = connection.exec_driver_sql("SELECT connection_id()").scalar_one()
             self._kill = f"KILL QUERY {id}"
 
     def _resume(self, idle: sqlalchemy.Connection, limit: str) -> bool:
@@ -232,7 +212,6 @@ class ServerDriver:
             if columns != self._columns:
                 self._described.cache_clear()  # describing also drops prepared statements
             self._columns = columns
-            self._times = {name for name, type in columns if _TIME_TYPE.match(type)}
         return self._columns
 
     def _named_columns(self, query: str, names: frozenset[str]) -> Sequence[Any]:
@@ -246,7 +225,9 @@ class ServerDriver:
     def keep_settings(self, setup: Script) -> None:
         """Repeat the setup's session settings and temporary tables after each reconnect."""
         statements = session_part(setup).statements
-        self._settings = [x for x in statements if _SETTING.match(x.text) or x.verb in LASTING]
+        self._settings = [
+            x for x in statements if _is_setting(x, setup.dialect) or x.verb in LASTING
+        ]
 
     def _connected(self) -> sqlalchemy.Connection:
         self._release()
@@ -289,15 +270,12 @@ class ServerDriver:
         if self._engine.driver == "psycopg":
             return self._execute_directly(statement, text, parameters, most)
         is_mysql = self._is_mysql
-        misread = _misread(statement.text, self._mode) if is_mysql else ()
         options = {"stream_results": statement.is_query}
         with connection.execute(
             sqlalchemy.text(text), parameters, execution_options=options
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
-            fetched = Fetched(changed=max(changed, 0), warnings=set(misread))
-            if is_mysql:
-                fetched.warnings |= time_warnings(statement, values, self._times, "mysql")
+            fetched = Fetched(changed=max(changed, 0))
             for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
                 if getattr(value, "tzinfo", None):
                     mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
@@ -305,19 +283,14 @@ class ServerDriver:
             if result.returns_rows:
                 description = result.cursor.description
                 fields = getattr(getattr(result.cursor, "_result", None), "fields", ())  # PyMySQL's
-                fetched.columns = self._names(list(result.keys()), statement, fetched.warnings)
+                fetched.columns = list(result.keys())
                 is_call = is_mysql and not statement.is_query  # it may have several results
                 fetched.rows = list((result.cursor if is_call else result).fetchmany(most))
                 while is_call and result.cursor.nextset():  # closing would swallow a later error
                     if result.cursor.description:
                         fetched.warnings.add(_FIRST_RESULT)
-                types = _odd_types(description, fetched.rows, fields, is_mysql=is_mysql)
-                fetched.declared = list(types)
-        if is_mysql and re.search(r"(?i)\bavg\s*\(|(?<!\*)/(?!\*)", statement.text):
-            for at, name in enumerate(fetched.columns):
-                decimals = (row[at] for row in fetched.rows if type(row[at]) is Decimal)
-                if any(re.search(r"\.\d{3,11}[1-9]$", f"{x:f}") for x in decimals):
-                    fetched.warnings.add(_IS_ROUNDED.format(name))
+                if is_mysql:
+                    fetched.declared = list(_mysql_types(description, fetched.rows, fields))
         # SHOW WARNINGS would reset the counts; only PyMySQL says whether there are any
         may_warn = is_mysql and getattr(result.context.cursor, "warning_count", True)
         if may_warn and not statement.precedes_count:
@@ -342,7 +315,7 @@ class ServerDriver:
             fetched = Fetched(changed=max(changed, 0))
             if columns is not None:
                 names = [column.name for column in columns]
-                fetched.columns = self._names(names, statement, fetched.warnings, raw)
+                fetched.columns = self._names(names, statement, raw)
                 try:
                     fetched.rows = cursor.fetchmany(most)
                 except cursor.connection.DataError:
@@ -351,23 +324,21 @@ class ServerDriver:
                 zone = str(cursor.connection.info.timezone)
                 fetched.declared = [declared_type(raw, at, zone) for at in range(len(names))]
                 if self._database.output != "rows":
-                    fetched.warnings.update(_widened(columns, self._database.output))
+                    fetched.narrow_types = _narrow_types(fetched.columns, columns)
             return fetched
 
-    def _names(
-        self, names: list[str], statement: Statement, warnings: set[str], raw: Any = None
-    ) -> list[str]:
+    def _names(self, names: list[str], statement: Statement, raw: Any) -> list[str]:
         """Return a result's column names, restoring the case of those from input tables.
 
         An alias stays in PostgreSQL's lowercase, because flows read that name.
         """
-        aliases = aliases_of(statement.text) if self._database.dialect == "postgresql" else {}
+        if not self._originals:
+            return names
         for at, name in enumerate(names):
-            if folded(alias := aliases.get(name.lower(), "")) == name:
-                if alias != name:
-                    warnings.add(_LOWERCASE.format(alias=alias, name=name))
-            elif self._originals:
-                names[at] = self._originals.get((raw.ftable(at), name), name)
+            original = self._originals.get((raw.ftable(at), name), name)
+            if original != name:
+                alias = aliases_of(statement, "postgresql").get(name.lower(), "")
+                names[at] = name if folded(alias) == name else original
         return names
 
     def mysql_dialect(self) -> str:
@@ -389,11 +360,6 @@ class ServerDriver:
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
-        is_at_risk = self._database.dialect == "postgresql" and casts_zoned_time_to_day(
-            statement, values
-        )
-        if is_at_risk and not SETS_ZONE.search(self._database.setup):
-            self._notices.add(_SESSION_DAYS)
         text = _escaped(statement).with_marks(f":p{number} {cast}" for number, cast, _ in bound)
         return text, {f"p{number}": value for number, _, value in bound}
 
@@ -444,7 +410,6 @@ class ServerDriver:
     def load(self, table: Incoming) -> None:
         """See `Driver`; a column that the SQL names without quotes gets that spelling."""
         if self._is_mysql:  # its table names depend on case
-            self._times |= {x.lower() for x, own in table.columns.items() if _TIME_TYPE.match(own)}
             for name in {x.strip("`") for x in table.mentions}:
                 if name.lower() == table.name.lower():
                     self._temporary.append(quoted(name, "mysql"))
@@ -588,7 +553,8 @@ class ServerDriver:
             text += f" {_NO_ZONES}"
         if self._is_mysql and _MYSQL_COMMITS & {*self._verbs[1:]}:
             text += " Earlier changes were kept, because this server commits when a table changes."
-        return SqlError(text)
+        is_undefined = state in _UNDEFINED_NAMES or cause.args[:1] == (_MYSQL_NO_TABLE,)
+        return SqlError(text, is_undefined=is_undefined)
 
     def _unreachable(self, error: exc.DBAPIError) -> SqlError:
         text, address = _one_line(error.orig), self._database.address
@@ -596,7 +562,8 @@ class ServerDriver:
             if self._is_mysql:
                 text += " If the statement is large, check max_allowed_packet."
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
-        is_refusal = "FATAL" in text or any(f"(error {code})" in text for code in _MYSQL_REFUSALS)
+        code = next(iter(getattr(error.orig, "args", ())), None)
+        is_refusal = "FATAL" in text or code in _MYSQL_REFUSALS
         return SqlError(
             f"Could not connect to {address}: {text.rstrip('.')}. Check the server and the URL.",
             "sql" if is_refusal else "sql-unreachable",
@@ -618,6 +585,15 @@ class ServerDriver:
         if hasattr(self, "_engine"):
             self._release()
             self._engine.dispose()
+
+
+def _is_setting(statement: Statement, dialect: str) -> bool:
+    match words_of(statement.text, dialect)[:2]:
+        case ("set", scope):
+            return scope not in ("global", "statement", "password")
+        case ("use", _) | ("select", "set_config"):
+            return True
+    return False
 
 
 def _name_unreadable_column(cursor: Any, names: Sequence[str]) -> None:
@@ -674,20 +650,6 @@ def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, An
     return name
 
 
-@lru_cache(64)
-def _misread(sql: str, mode: str) -> list[str]:
-    """Return warnings for the strings that MySQL reads differently from the other databases."""
-    has_escapes = "NO_BACKSLASH_ESCAPES" not in mode
-    tokens = tokens_of(sql, "mysql" if has_escapes else "mysql-no-escapes")
-    words = ["", *(token for token in tokens if not token.isspace())]
-    names = [x for before, x in pairwise(words) if x[0] == '"' and before.lower() != "as"]
-    texts = (x.replace("\\\\", "") for x in tokens if has_escapes and x[0] == "'")
-    escapes = [found for text in texts for found in re.findall(r"\\[^\W_]", text)]
-    warnings = [_IS_TEXT.format(name) for name in names[:1] if "ANSI_QUOTES" not in mode]
-    warnings += [_IS_OR] * (("|", "|") in pairwise(tokens) and "PIPES_AS_CONCAT" not in mode)
-    return warnings + [_IS_ESCAPE.format(escape) for escape in escapes[:1]]
-
-
 def _one_line(error: object) -> str:
     match getattr(error, "args", ()):
         case (int(code), str(text)):  # MySQL's drivers would show a tuple
@@ -695,15 +657,13 @@ def _one_line(error: object) -> str:
     return " ".join(str(error).partition("\nLINE ")[0].split())
 
 
-def _odd_types(
-    description: Sequence[Any], rows: Sequence[Any], fields: Sequence[Any], *, is_mysql: bool
+def _mysql_types(
+    description: Sequence[Any], rows: Sequence[Any], fields: Sequence[Any]
 ) -> Iterator[str]:
-    """Yield `Fetched.declared` for drivers other than psycopg; MariaDB reports JSON as LONGTEXT."""
+    """Yield `Fetched.declared` for MySQL; MariaDB reports JSON as LONGTEXT."""
     for at, (_, code, _, length, _, scale, *_) in enumerate(description):
         cells = (str(row[at]) for row in rows)
-        if not is_mysql:  # 1042 is PostgreSQL's CHAR(n)
-            yield "CHAR" if code == 1042 and any(x.endswith(" ") for x in cells) else ""
-        elif length >= 2**30 and any(x.startswith(("{", "[")) for x in cells):
+        if length >= 2**30 and any(x.startswith(("{", "[")) for x in cells):
             yield "JSON"
         elif code == _MYSQL_DECIMAL:
             yield f"DECIMAL(38, {scale})"
@@ -724,20 +684,18 @@ def _bound(value: Any, dialect: str) -> Any:
     return as_json(value) if is_json or isinstance(value, Mapping) else value
 
 
-def _widened(columns: Sequence[Any], output: str) -> Iterator[str]:
-    """Yield the notice about psycopg's columns whose declared size a result does not keep."""
-    narrow = (x for x in columns if re.match(r"int[24]$|float4$|numeric\((?!38)", x.type_display))
-    if names := ", ".join(f'"{x.name}" (was {x.type_display})' for x in narrow):
-        method = "cast()" if output == "arrow" else "Exact decimals, then astype()"
-        yield f"{WIDER_TYPES}{names}. For exact types, use {method} in a Python node."
+def _narrow_types(names: Sequence[str], columns: Sequence[Any]) -> dict[str, str]:
+    """Return the types of psycopg's columns whose declared size a result does not keep."""
+    types = {name: column.type_display for name, column in zip(names, columns, strict=True)}
+    return {
+        x: own for x, own in types.items() if re.match(r"int[24]$|float4$|numeric\((?!38)", own)
+    }
 
 
 def declared_type(result: Any, at: int, zone: str) -> str:
     """Return a psycopg column's `Fetched.declared`: its type, or a marker of altered values."""
     oid = result.ftype(at)
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
-    if oid == _CHAR and any(cell.endswith(b" ") for cell in cells):
-        return "CHAR"
     if oid in _INTERVALS and any(b"mon" in cell or b"year" in cell for cell in cells):
         return "MONTHS"
     for cell in cells if oid in _JSON else ():

@@ -24,23 +24,20 @@ _PLAIN = frozenset({int, float, str, bytes, bool, type(None), datetime})
 
 WIDER_TYPES = "These columns have a wider type than their source: "
 ZONE_NAMES = "The database stores no time zone names: "
+_GUESSED_ZONE = ZONE_NAMES + 'that of "{}" depends on the rows. Set it with "dates and text".'
+_IN_UTC = 'Column "{}" has UTC offsets of several time zones, so it is returned in UTC.'
 _UNSCALED = "Without a declared scale, the type depends on the values: "
-NOTICES = (WIDER_TYPES, ZONE_NAMES, _UNSCALED)
-"""The starts of texts that are passed with the warnings, but logged as information."""
 
 _UNCOMPARED = re.compile(
     r"int64|double|null|timestamp(?!\[m?s)|duration\[[un]s|.*(string|binary|interval|<.*:)"
 )
 """Arrow types that every engine keeps, or whose changes have their own warnings."""
 
-RETURNED_AS = " is returned as "
 NANOSECONDS = re.compile(r":\d\d\.\d{6}0*[1-9]")
 
-_AS_TEXT = "JSON text, where PostgreSQL returns lists and objects. Parse it in the next step."
-_USE_FRAME = "Set Result to a DataFrame to keep its type."
+_AS_TEXT = "JSON text, not as lists and objects. Parse it in the next step."
 _USE_ARROW = "Set Result to an Arrow table to keep its type."
 _PLAIN_ITEMS = {"ARRAY OF DATE": "text", "ARRAY OF TIME": "text", "ARRAY OF INTERVAL": "seconds"}
-_NO_DATETIME = f"text in SQLite's rows, not as a datetime. {_USE_FRAME}"
 _ROUNDED = 'Column "{}" has more digits than a float. Use a DataFrame and Exact decimals.'
 _TOO_LONG = "decimals, because a value has more digits than a float. For the same type every time, "
 _USE_EXACT = "turn on Exact decimals (exact_decimals=True)."
@@ -62,13 +59,10 @@ _DIFFERENCES = {
     ("mysql", "BOOLEAN"): "0 or 1, because this server has no booleans. Convert it afterward.",
     ("mysql", "FLOAT"): "a number with only 6 digits. CAST it AS DOUBLE for all of them.",
     ("mysql", "TIME"): "a duration (seconds in rows), not a time of day. CAST it AS CHAR for that.",
-    ("postgresql", "CHAR"): "text that is padded with spaces. CAST it AS TEXT to remove them.",
     ("duckdb", "UUID TEXT"): "text, not as a UUID. CAST it AS TEXT to confirm this.",
-    ("sqlite", "BOOLEAN"): f"0 or 1 in SQLite's rows, not as a boolean. {_USE_FRAME}",
-    **{("sqlite", type): _NO_DATETIME for type in ("DATETIME", "TIMESTAMP", "TIMESTAMPTZ")},
     **{(dialect, "JSON"): _AS_TEXT for dialect in ("mysql", "sqlite", "duckdb")},
 }
-"""Types that come back differently, by dialect. Flows rely on these values, so they stay."""
+"""Types that the node writes but cannot restore. Flows rely on these values, so they stay."""
 
 
 @dataclass(slots=True)
@@ -81,6 +75,7 @@ class Fetched:
         is_repeat: It did not run, because its message was written before.
         declared: The declared types of the columns, as far as they are known.
         schema: See `Result`.
+        narrow_types: A server's types, by column, where `declared` has a wider one.
     """
 
     columns: Sequence[str] = ()
@@ -90,11 +85,14 @@ class Fetched:
     declared: Sequence[str] = ()
     warnings: set[str] = field(default_factory=set)
     schema: int = 0
+    notes: set[str] = field(default_factory=set)
+    narrow_types: Mapping[str, str] = field(default_factory=dict)
 
     def extend(self, other: Fetched) -> None:
         """Add the rows of another run of the same statement."""
         if not len(self.rows):
             self.columns, self.rows, self.declared = other.columns, other.rows, other.declared
+            self.narrow_types = other.narrow_types
         elif isinstance(self.rows, list):
             self.rows += other.rows
         else:
@@ -127,7 +125,7 @@ class Fetched:
         rows = _plain_rows(self.rows) if isinstance(self.rows, list) else to_stream(self.rows)
         warnings = [*self.warnings, *map(_ROUNDED.format, self._long_decimals(""))]
         facts = self.changed, self.is_repeat, list(self.declared), warnings, self.schema
-        return [list(self.columns), rows, *facts]
+        return [list(self.columns), rows, *facts, list(self.notes)]
 
     @classmethod
     def unpacked(
@@ -139,10 +137,11 @@ class Fetched:
         declared: Sequence[str],
         warnings: Sequence[str],
         schema: int,
+        notes: Sequence[str],
     ) -> Fetched:
         """Reverse `packed`."""
         facts = bool(is_repeat), list(map(str, declared)), set(map(str, warnings)), int(schema)
-        return cls(columns, from_stream(rows), changed, *facts)
+        return cls(columns, from_stream(rows), changed, *facts, set(map(str, notes)))
 
     def _long_decimals(self, dialect: str) -> Iterator[str]:
         """Yield the columns with fractions that a float would round, apart from quotients."""
@@ -164,35 +163,36 @@ class Fetched:
         cells[: len(self.declared)] = map(_typed_if_empty, cells, self.declared, repeat(database))
         return cells
 
-    def _changed_types(self, shaped: Any, database: Database, warned: str) -> Iterator[str]:
-        """Yield the notice about columns that lose their incoming or declared type."""
-        names, has_floats = list[str](), False
+    def _changed_types(self, shaped: Any, database: Database, warned: set[str]) -> Iterator[str]:
+        """Yield the notice about columns that lose their type, and add them to ``warned``."""
+        sources_by_name, has_floats = dict(self.narrow_types), False
         for at, name in enumerate(_distinct(self.columns)):
             fetched = "" if isinstance(self.rows, list) else str(self.rows.field(at).type)
             own = (fetched or "".join(self.declared[at : at + 1])).lower()
             has_places = re.match(r"(decimal|numeric).*, ?[1-9]", own)  # unlike sums of integers
             sources = [kind for column, kind in database.source_types if column == name]
             sources = sources or [own] * bool(has_places)
-            if not sources or any(map(_UNCOMPARED.match, sources)) or f'"{name}"' in warned:
+            if not sources or any(map(_UNCOMPARED.match, sources)) or name in warned:
                 continue
             column = shaped[at if database.output == "arrow" else name]
             if unit := re.match(r"timestamp(\[m?s)", sources[0]):
                 if unit[1] not in str(column.dtype if hasattr(column, "dtype") else column.type):
-                    names.append(f'"{name}" (was {sources[0]})')
+                    sources_by_name.setdefault(name, sources[0])
                 continue
             kind, sources = _type_of(column, fetched), list(map(_type_name, sources))
             if kind not in ("null", *sources):
-                names.append(f'"{name}" (was {sources[0]})')
+                sources_by_name.setdefault(name, sources[0])
                 has_floats |= bool(has_places) and kind == "float64"
-        if names:
+        warned.update(sources_by_name)
+        if names := [f'"{name}" (was {source})' for name, source in sources_by_name.items()]:
             advice = _USE_EXACT if has_floats else "convert them in a Python node."
             yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}"
 
-    def _unscaled(self, database: Database, warned: str) -> Iterator[str]:
+    def _unscaled(self, database: Database, warned: set[str]) -> Iterator[str]:
         """Yield the notice about stored, or exactly returned, decimals without a scale."""
         types = ("DECIMAL", "NUMERIC") if database.exact_decimals else ("DECIMAL",)
         pairs = zip(_distinct(self.columns), self.declared, strict=False)
-        if names := [f'"{x}"' for x, type in pairs if type in types and f'"{x}"' not in warned]:
+        if names := [f'"{x}"' for x, type in pairs if type in types and x not in warned]:
             yield f"{_UNSCALED}{', '.join(names)}. CAST them, as in DECIMAL(38, 2)."
 
     def result(self, database: Database) -> Result:
@@ -212,45 +212,70 @@ class Fetched:
             shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
             for name in shaped.select_dtypes("datetimetz") if database.zone else ():
                 shaped[name] = shaped[name].dt.tz_convert(database.zone)
-        warnings = sorted(self.warnings)
-        if database.output == "dataframe":
-            warnings += _unstable_types(shaped, self.declared, database)
+        losses = list(self._losses(shaped, database))
+        other_types = dict(self._other_types(shaped, database))
+        notes, warned = sorted(self.notes), {*dict(losses), *other_types}
         if database.engine == "sqlite" and database.output == "dataframe" and not database.zone:
-            warnings += _guessed_zones(shaped, rows)
-        for name in self._long_decimals(database.dialect) if database.output != "arrow" else ():
-            if database.output == "rows" or any(isinstance(x, float) for x in _items(shaped[name])):
-                warnings.append(_ROUNDED.format(name))
-        is_parsed = database.engine == "sqlite" and database.output != "rows"
-        for at, type in enumerate(self.declared[: len(columns)] if len(rows) else ()):
-            name, is_time = columns[at], is_parsed and "TIME" in type.upper()
-            if is_time and any(NANOSECONDS.search(str(row[at])) for row in rows):
-                type = "NANOSECONDS"
-            text = _DIFFERENCES.get((database.dialect, type.upper()))
-            if text and (database.output == "rows" or _USE_FRAME not in text):
-                warnings.append(f'Column "{name}"{RETURNED_AS}{text}')
-            elif type in _CHANGES:
-                warnings.append(f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.')
+            for name, is_mixed in _guessed_zones(shaped, rows):
+                warned.add(name)
+                if is_mixed:
+                    losses.append((name, _IN_UTC.format(name)))
+                else:
+                    notes.append(_GUESSED_ZONE.format(name))
         if database.output != "rows":
-            warnings += self._changed_types(shaped, database, "".join(warnings))
-            warnings += self._unscaled(database, "".join(warnings))
-        facts = self.changed, is_cut, self.is_repeat, warnings, self.schema
-        return Result(columns, shaped, len(rows), *facts)
+            notes += self._changed_types(shaped, database, warned)
+            notes += self._unscaled(database, warned)
+        return Result(
+            columns,
+            shaped,
+            len(rows),
+            self.changed,
+            is_cut,
+            self.is_repeat,
+            warnings=[*sorted(self.warnings), *(text for _, text in losses)],
+            schema=self.schema,
+            type_warnings=[f'Column "{x}" is returned as {to}' for x, to in other_types.items()],
+            notes=notes,
+        )
+
+    def _losses(self, shaped: Any, database: Database) -> Iterator[tuple[str, str]]:
+        """Yield the columns whose values the conversion has changed, each with its warning."""
+        if not len(self.rows):
+            return
+        if database.output != "arrow":
+            for name in self._long_decimals(database.dialect):
+                if database.output == "rows" or any(
+                    isinstance(x, float) for x in _items(shaped[name])
+                ):
+                    yield name, _ROUNDED.format(name)
+        is_parsed = database.engine == "sqlite" and database.output != "rows"
+        for at, type in enumerate(self.declared[: len(self.columns)]):
+            is_time = is_parsed and "TIME" in type.upper()
+            if is_time and any(NANOSECONDS.search(str(row[at])) for row in self.rows):
+                type = "NANOSECONDS"
+            if type in _CHANGES:
+                name = _distinct(self.columns)[at]
+                yield name, f'Column "{name}" {_CHANGES[type]}. To keep them, CAST it AS TEXT.'
+
+    def _other_types(self, shaped: Any, database: Database) -> Iterator[tuple[str, str]]:
+        """Yield the columns that are returned as another type, each with that type and advice."""
+        if database.output == "dataframe":
+            yield from _unstable_types(shaped, self.declared, database)
+        for at, type in enumerate(self.declared[: len(self.columns)]):
+            if len(self.rows) and (text := _DIFFERENCES.get((database.dialect, type.upper()))):
+                yield _distinct(self.columns)[at], text
 
 
-def _guessed_zones(frame: Any, rows: Sequence[Sequence[Any]]) -> Iterator[str]:
-    """Mark and report the columns whose zone comes from the UTC offsets in SQLite's rows."""
+def _guessed_zones(frame: Any, rows: Sequence[Sequence[Any]]) -> Iterator[tuple[str, bool]]:
+    """Mark and yield the columns whose zone comes from SQLite's offsets, and whether none fits."""
     from vgd_kernel.features.tables.nodes._helpers.arrow_columns import note_zone
 
     for at, (name, dtype) in enumerate(frame.dtypes.items()):
         if (zone := getattr(dtype, "tz", None)) is None:
             continue
         note_zone(frame, zone, is_guessed=True)
-        if zone is UTC and any(x[at] and not str(x[at]).endswith(("Z", "+00:00")) for x in rows):
-            yield (
-                f'Column "{name}" has UTC offsets of several time zones, so it is returned in UTC.'
-            )
-        else:
-            yield f'{ZONE_NAMES}that of "{name}" depends on the rows. Set it with "dates and text".'
+        texts = (str(row[at]) for row in rows if row[at])
+        yield name, zone is UTC and not all(text.endswith(("Z", "+00:00")) for text in texts)
 
 
 def _type_name(kind: Any) -> str:
@@ -285,19 +310,21 @@ def _shape(kind: Any) -> Any:
     return "zoned" if getattr(kind, "tz", None) else str(kind).removeprefix("large_")
 
 
-def _unstable_types(frame: Any, declared: Sequence[str], database: Database) -> Iterator[str]:
-    """Yield a warning for each column that loses its type, or would have another in other rows."""
+def _unstable_types(
+    frame: Any, declared: Sequence[str], database: Database
+) -> Iterator[tuple[str, str]]:
+    """Yield each column that loses its type, or would have another in other rows."""
     for name, kind in zip(frame, declared, strict=False):
         if items := _PLAIN_ITEMS.get(kind):
-            yield f'Column "{name}"{RETURNED_AS}lists of {items}. {_USE_ARROW}'
+            yield name, f"lists of {items}. {_USE_ARROW}"
     for at, (name, column) in enumerate(frame.items() if database.exact_decimals else ()):
         if "DECIMAL" in declared[at : at + 1] and not column.count():
-            yield f'Column "{name}"{RETURNED_AS}{_NO_SCALE}'
+            yield name, _NO_SCALE
     for name, column in frame.items() if not database.exact_decimals else ():
         cells = column if column.dtype == object else ()
         first = next((cell for cell in cells if cell is not None), None)
         if type(first) is Decimal:
-            yield f'Column "{name}"{RETURNED_AS}{_TOO_LONG}{_USE_EXACT}'
+            yield name, f"{_TOO_LONG}{_USE_EXACT}"
 
 
 def plain(value: Any) -> Any:

@@ -5,37 +5,30 @@ from __future__ import annotations
 import contextlib
 import re
 import time
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import lru_cache, partial
 from itertools import takewhile, zip_longest
 from typing import Any, Protocol, TypeVar
 
 from vgd_kernel.features.sql.effects import session_part
 from vgd_kernel.features.sql.functions import Fetch, ModelFunctions
-from vgd_kernel.features.sql.incoming import (
-    DROPS_NESTED_ZONE,
-    NO_NANOSECONDS,
-    NO_ORDER,
-    SETS_ZONE,
-    SHARED_KEYS,
-    Bound,
-    Incoming,
-    quoted,
-)
-from vgd_kernel.features.sql.losses import TEXT
+from vgd_kernel.features.sql.incoming import SETS_ZONE, SHARED_KEYS, Bound, Incoming, quoted
 from vgd_kernel.features.sql.model import (
     NO_COLUMNS,
-    WITH_LOCAL_DATES,
     BulkError,
     Database,
     SqlError,
     read_only_error,
     too_slow,
 )
-from vgd_kernel.features.sql.results import NOTICES, Fetched
-from vgd_kernel.features.sql.statements import Script, Statement, parse_script, summed_columns
-from vgd_kernel.features.tables.stored_times import has_local_dates
+from vgd_kernel.features.sql.results import Fetched
+from vgd_kernel.features.sql.statements import (
+    Script,
+    Statement,
+    parse_script,
+    summed_columns,
+    unquoted,
+)
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.python.libraries import import_failure
 
@@ -60,7 +53,6 @@ _CREATE_IDS = (
 _ADD_ID = "INSERT INTO vgd_message_ids VALUES (?, ?) ON CONFLICT DO NOTHING"
 _DELETE_IDS = "DELETE FROM vgd_message_ids WHERE written_at < ?"
 
-_SAMPLED_ROWS = 1000
 _RACE = re.compile(r'write-write conflict on create|"pg_(type_typ|class_rel)name_nsp_index"')
 _LATE_RACE = re.compile(r'(type|relation) ".*" already exists')
 """PostgreSQL says this if the other node commits right after the check of IF NOT EXISTS."""
@@ -77,12 +69,9 @@ _SEVERAL_ZONES = (
     'day. Give them one zone with "dates and text".'
 )
 _OTHER_CASE = 'Table "{}" was replaced by "{}", because the case of names is ignored.'
-_PADDED = 'Column "{}" has trailing spaces, which this server ignores when it compares. Trim them.'
 
 _OUTSIDE_TRANSACTIONS = frozenset({"attach", "checkpoint", "detach", "pragma", "vacuum"})
 _IRREVERSIBLE = _OUTSIDE_TRANSACTIONS | {"call", "copy", "export", "force", "import", "install"}
-
-script_of = lru_cache(64)(parse_script)
 
 
 class Driver(Protocol):
@@ -179,7 +168,7 @@ class Session:
         if dialect == "mysql" and "\\" in sql:
             ask = self._driver.mysql_dialect  # type: ignore[attr-defined]  # it is a ServerDriver
             dialect = (ask() if is_opening else self._guarded(ask)) or dialect
-        return script_of(sql, dialect)
+        return parse_script(sql, dialect)
 
     def run(
         self,
@@ -206,29 +195,11 @@ class Session:
 
         return self._guarded(transact) or []
 
-    def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
+    def tables(self) -> list[dict[str, Any]]:
         tables: dict[str, list[list[str]]] = {}
         for table, *column in self._guarded(self._driver.columns) or ():
             tables.setdefault(table, []).append(column)
-        for name in (name for name in tables if name.lower() in sampled):
-            if texts := [column for column in tables[name] if TEXT.match(column[1])]:
-                with contextlib.suppress(VgdError):  # a user may be allowed only to insert
-                    self._guarded(partial(self._mark_local_dates, name, texts))
         return [{"name": name, "columns": tables[name]} for name in list(tables)[:MAX_TABLES]]
-
-    def _mark_local_dates(self, table: str, columns: list[list[str]]) -> None:
-        quote = partial(quoted, dialect=self.database.dialect)
-        items = ", ".join(f"substr({quote(name)}, 1, 40)" for name, _ in columns)
-        source = ".".join(map(quote, table.split(".")))
-        [query] = self.script(f"SELECT {items} FROM {source} LIMIT {_SAMPLED_ROWS}").statements  # noqa: S608 - quoted
-        try:
-            self._driver.begin(only_reads=True)
-            rows = self._driver.execute(query, (), _SAMPLED_ROWS).rows
-        finally:
-            self._driver.end(commit=False)
-        for at, column in enumerate(columns):
-            cells = rows[at].to_pylist() if hasattr(rows, "schema") else [row[at] for row in rows]
-            column[1] += WITH_LOCAL_DATES * has_local_dates(cells)
 
     def interrupt(self) -> None:
         """Interrupt the running transaction; called from another thread."""
@@ -355,9 +326,10 @@ class Session:
                 only_reads = not (ids or self.database.table)
                 only_reads &= all(each.is_query for each in script.statements)
                 driver.begin(only_reads=only_reads)
-                # there, asking for the columns takes as long as a small query
-                is_lookup = only_reads and self.database.dialect in ("duckdb", "postgresql")
-                if first.verb != "set" and not is_lookup:  # SET TRANSACTION must come first
+                # PostgreSQL's driver caches the types of the parameters that it stores
+                needs_schema = self.database.table or self.database.dialect == "postgresql"
+                # SET TRANSACTION must come first
+                if needs_schema and not only_reads and first.verb != "set":
                     names = self.database.table.split(".") if self.database.table else script.names
                     self._schema = hash(repr(driver.schema_version(names)))
             results = [
@@ -417,15 +389,7 @@ class Session:
                 fetched.restore_nested_zones(table.data.schema)
         last = script.statements[-1]
         for table in message.tables:
-            words = {name.strip('"`[]').lower() for name in (*script.names, *fetched.columns)}
-            used = (name for name in table.columns if name.lower() in words)
-            as_json = tuple(f'Column "{name}" was written as JSON' for name in used)
-            fetched.warnings.update(x for x in table.losses if x.startswith(as_json))
-            nested = {DROPS_NESTED_ZONE.format(name): name for name in table.columns}
-            for text in nested.keys() & table.losses:
-                name = f'"?{re.escape(nested[text])}"?'
-                if re.search(rf"(?i)\({name}\W|\b{name}[.[]", last.text):  # it reads their parts
-                    fetched.warnings.add(text)
+            fetched.warnings.update(self._nested_losses(table, script, fetched))
         fetched.drop_noise(summed_columns(last.text, self.database.dialect, fetched.columns))
         uneven = (name for table in message.tables if table.name in loaded for name in table.uneven)
         fetched.warnings.update(map(SHARED_KEYS.format, uneven))
@@ -437,25 +401,32 @@ class Session:
             self._driver.unload(name)
         return self._with_warnings(fetched, message)
 
+    def _nested_losses(self, table: Incoming, script: Script, fetched: Fetched) -> Iterator[str]:
+        """Yield the warnings about the nested columns that a query uses."""
+        for name, warnings in table.nested_losses.items():
+            if not warnings:
+                continue
+            is_returned = name.lower() in map(str.lower, fetched.columns)
+            is_named = name.lower() in (unquoted(word).lower() for word in script.names)
+            is_restored = is_returned and self.database.engine == "duckdb"  # it has its zones again
+            if (is_named or is_returned) and not is_restored:
+                yield from warnings
+
     def _with_warnings(self, fetched: Fetched, message: Bound) -> Fetched:
         fetched.schema = self._schema
-        losses = (x for each in message.tables for x in each.losses if not x.startswith(NOTICES))
-        fetched.warnings.update(
-            x for x in losses if fetched.changed or NO_NANOSECONDS in x or NO_ORDER in x
-        )
+        for table in message.tables:
+            fetched.warnings.update(table.losses)
+            if fetched.changed:
+                fetched.warnings.update(*table.nested_losses.values())
         if hasattr(self._driver, "take_notices"):
             fetched.warnings |= self._driver.take_notices()
         has_zone = any(zone not in _UTC for table in message.tables for zone in table.zones)
-        columns = ((x.data, *pair) for x in message.tables for pair in enumerate(x.columns.items()))
-        for rows, at, (name, type) in columns:
+        for name, type in (pair for table in message.tables for pair in table.columns.items()):
             if self.database.dialect == "postgresql" and len(name.encode()) > 63:
                 short = name.encode()[:63].decode(errors="ignore")
                 fetched.warnings.add(_CUT_NAME.format(name=name, short=short))
             if self.database.dialect == "mysql" and type == "TIMESTAMPTZ" and has_zone:
                 fetched.warnings.add(_NO_ZONE.format(name))
-            is_text = self.database.dialect == "mysql" and type == "TEXT"
-            if is_text and any(str(row[at]).endswith(" ") for row in rows):
-                fetched.warnings.add(_PADDED.format(name))
         return fetched
 
     def _load_table(self, table: Incoming) -> bool:
@@ -476,7 +447,8 @@ class Session:
         name = (stored := self._driver.stored_name(table.name)) or table.name
         dialect, if_exists = self.database.dialect, self.database.if_exists
         is_new = not stored or if_exists == "replace"
-        warnings = [text for text in table.losses if is_new and text.startswith(NOTICES)]
+        notes = set(table.notes if is_new else ())
+        warnings: list[str] = []
         if self.database.engine != "server" and name != table.name:  # servers fold names anyway
             warnings += [_OTHER_CASE.format(name, table.name)] * (if_exists == "replace")
             name = table.name
@@ -500,7 +472,7 @@ class Session:
         if suffix:
             self._execute(f"DROP TABLE IF EXISTS {target}")
             self._execute(f"RENAME TABLE {filled} TO {target}")
-        return Fetched(changed=len(table.data), warnings=set(warnings))
+        return Fetched(changed=len(table.data), warnings=set(warnings), notes=notes)
 
     def _for_rows(self, script: Script, rows: Rows) -> Fetched:
         if script.is_repeatable and len(rows) >= BULK_ROWS:

@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from datetime import date
+from decimal import Decimal
 from functools import partial
 from itertools import islice
 from pathlib import Path
@@ -20,19 +21,12 @@ import sqlite_vec
 from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import TEMPORAL, Incoming, quoted
-from vgd_kernel.features.sql.model import (
-    Database,
-    SqlError,
-    read_only_error,
-    statement_refusal,
-)
+from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, statement_refusal
 from vgd_kernel.features.sql.results import Fetched, plain
-from vgd_kernel.features.sql.sqlite_numbers import number_warnings
 from vgd_kernel.features.sql.sqlite_times import (
     COLLATE,
     COLLATION,
     SPELLED,
-    STORED,
     Column,
     Rewriter,
     columns_in,
@@ -40,11 +34,10 @@ from vgd_kernel.features.sql.sqlite_times import (
     spelling,
 )
 from vgd_kernel.features.sql.statements import Statement
-from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, time_warnings, with_local_times
+from vgd_kernel.features.sql.times import LOCAL_TIME, local_time, with_local_times
 from vgd_kernel.features.tables.stored_times import (
+    fits_float,
     spelled_like,
-    time_conflict,
-    with_checked_times,
     with_stored_time_format,
 )
 from vgd_kernel.model.errors import FlowError
@@ -74,6 +67,10 @@ _REFERRERS = """SELECT t.name, k."from" FROM pragma_table_list t, pragma_foreign
 _OTHER_OFFSET = """SELECT 1 FROM {table}
     WHERE substr({name}, -5) != '00:00' AND substr({name}, -6) GLOB '[-+]??:??'"""
 _RECHECKED_ROWS = 2000  # the newest ones, which may have been updated
+_ROUNDED = (
+    "A decimal parameter was rounded to about 15 digits, because SQLite has only floats. To keep "
+    "all digits, send it as text for a TEXT column."
+)
 _AS_TEXT = "This statement treats the dates in {} as text, whose formats differ. Use datetime()."
 
 
@@ -88,7 +85,7 @@ class SqliteDriver:
         """``is_late`` returns whether the timeout has expired."""
         self._database, self._functions, self._is_late = database, functions, is_late
         self._refused = self._zone = ""
-        self._conflicts: set[str] = set()
+        self._warnings: set[str] = set()
         self._utc_rows: dict[tuple[Column, object], int] = {}  # the last rowid that was checked
         self._rewritten: dict[tuple[str, ...], tuple[str, Sequence[Any], set[str]]] = {}
 
@@ -116,21 +113,22 @@ class SqliteDriver:
         connection.create_scalar_function("similar", partial(_for_one, functions.similar), 2)
         connection.create_scalar_function(LOCAL_TIME, lambda *t: local_time(t[0], self._zone), 1)
         connection.create_scalar_function(SPELLED, lambda *x: spelled_like(*x), 2)
-        connection.create_scalar_function(STORED, lambda *x: self._stored(*x), 4)
         connection.create_collation(COLLATION, compare_times)
         connection.set_progress_handler(self._is_late, STEPS_PER_CHECK)
         if database.is_confined or database.read_only:
             connection.authorizer = self._authorize
 
-    def _stored(self, cell: Any, model: Any, name: Any, type: Any) -> Any:
-        cell = spelled_like(cell, str(model))
-        if warning := time_conflict(cell, model, quoted(name), type):
-            self._conflicts.add(warning)
-        return cell
+    def _parameter(self, value: Any) -> Any:
+        if isinstance(value, _NATIVE):
+            return value
+        converted = _bound(value)
+        if isinstance(value, Decimal) and isinstance(converted, float) and not fits_float(value):
+            self._warnings.add(_ROUNDED)
+        return converted
 
     def take_notices(self) -> set[str]:
-        """Return the warnings about the times that were stored since the last call."""
-        warnings, self._conflicts = self._conflicts, set()
+        """Return the warnings about the parameters that were converted since the last call."""
+        warnings, self._warnings = self._warnings, set()
         return warnings
 
     def seal(self) -> None:
@@ -146,7 +144,7 @@ class SqliteDriver:
     def begin(self, *, only_reads: bool) -> None:
         """Begin a transaction. A writer takes its lock immediately, so it waits for others."""
         self._rewritten.clear()
-        self._conflicts.clear()
+        self._warnings.clear()
         is_reading = only_reads or self._database.read_only
         self._connection.execute("BEGIN" if is_reading else "BEGIN IMMEDIATE")
 
@@ -157,7 +155,7 @@ class SqliteDriver:
         connection, self._refused = self._connection, ""
         before = connection.total_changes()
         cursor = connection.cursor()
-        values = list(map(_bound, values))
+        values = list(map(self._parameter, values))
         text, described, warnings = self._with_times(statement, values)
         try:
             cursor.execute(text := unshadowed(connection, text), values)
@@ -189,11 +187,9 @@ class SqliteDriver:
         if statement.verb not in _USES_ROWS and not (_COPIES.match(sql) or _VIEW.match(sql)):
             return sql, (), set()
         local = with_local_times(sql) if self._zone else sql
-        rewriter = Rewriter(local, columns := columns_in(sql, connection), self._has_offsets)
+        rewriter = Rewriter(local, columns_in(sql, connection), self._has_offsets)
         text = rewriter.rewritten(values) or local
-        times = (x.name.lower() for x in columns if x.time or x.type == "TIME")
-        warnings = time_warnings(statement, values, times, "sqlite")
-        warnings.update(number_warnings(sql, columns, values))
+        warnings: set[str] = set()
         described: Sequence[Any] = ()
         if text != sql:
             describe = partial(apsw.ext.query_info, connection, bindings=[*values])
@@ -233,10 +229,10 @@ class SqliteDriver:
         def counted() -> Iterator[list[Any]]:
             nonlocal changed
             for row in rows:
-                yield list(map(_bound, row))
+                yield list(map(self._parameter, row))
                 changed += connection.changes()  # the total would include those of triggers
 
-        text, _, warnings = self._with_times(statement, [*map(_bound, rows[0])])
+        text, _, warnings = self._with_times(statement, [*map(self._parameter, rows[0])])
         if warnings:  # only `execute` reports them
             return None
         connection.executemany(unshadowed(connection, text), counted())
@@ -298,13 +294,6 @@ class SqliteDriver:
         if not target.startswith("temp."):
             own = columns_in(insert, self._connection)
             insert = Rewriter(insert, own).rewritten(()) or insert
-            rewritten = {x.name.lower() for x in own if x.time and TEMPORAL.match(x.type)}
-            others = {
-                at: (quoted(name), types.get(name.lower(), ""))
-                for at, name in enumerate(table.columns)
-                if name.lower() not in rewritten
-            }
-            rows = with_checked_times(rows, self._connection, target, others, warnings)
         self._connection.executemany(insert, rows)
         return warnings
 
@@ -354,7 +343,7 @@ class SqliteDriver:
                 "to it.",
                 "sql-time",
             )
-        return SqlError(f"SQLite: {error}")
+        return SqlError(f"SQLite: {error}", is_undefined="no such " in str(error))
 
     def interrupt(self) -> None:
         """Do nothing: the progress handler checks the timeout."""

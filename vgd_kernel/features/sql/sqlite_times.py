@@ -14,11 +14,9 @@ from typing import Any, NamedTuple
 
 from vgd_kernel.features.sql.incoming import TEMPORAL, quoted
 from vgd_kernel.features.sql.statements import tokens_of, unquoted, words_of
-from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, OTHER_DATE, stored_time
+from vgd_kernel.features.tables.stored_times import DAY, ISO_TIME, stored_time
 
 COLLATION, SPELLED = "vgd_time", "vgd_spelled"
-STORED = "vgd_stored"
-"""The function that acts like `SPELLED`, and warns of mixed formats."""
 COLLATE = f" COLLATE {COLLATION}"
 
 _MIDNIGHT = "0000-00-00T00:00:00"
@@ -46,10 +44,7 @@ _ENDS = (",", "from", "where", "returning", "on", "")
 
 
 class Column(NamedTuple):
-    """A table column; ``time`` is a sample time, "" if unknown, or None if it holds no times.
-
-    ``other_date`` is a stored date that is not in ISO format, as an SQL literal.
-    """
+    """A table column; ``time`` is a sample time, "" if unknown, or None if it holds no times."""
 
     schema: str
     table: str
@@ -57,7 +52,6 @@ class Column(NamedTuple):
     type: str
     is_generated: bool
     time: str | None
-    other_date: str = ""
 
 
 def compare_times(first: str, second: str) -> int:
@@ -93,8 +87,6 @@ def spelling(value: Any) -> str:
 def columns_in(sql: str, connection: Any) -> list[Column]:
     """Return the columns of the tables that a statement names."""
     words, columns = words_of(sql, "sqlite"), []
-    verbs = (at for at, word in enumerate(words) if word in ("into", "update"))
-    written = {name for at in verbs for name in words[_target(words, at) :][:1]}
     for schema, table, name, type, hidden in connection.execute(_COLUMNS, [sql]).fetchall():
         if table.lower() in words:
             time, is_declared = None, TEMPORAL.match(type)
@@ -102,10 +94,7 @@ def columns_in(sql: str, connection: Any) -> list[Column]:
             if is_declared or is_compared or type == "NUM":  # NUM is a copy's DATE
                 cell = stored_time(connection, f"{quoted(schema)}.{quoted(table)}", quoted(name))
                 time = cell if spelling(cell) else "" if is_declared and cell is None else None
-            column = Column(schema, table, name, type, bool(hidden), time)
-            if time is None and table.lower() in written:
-                column = column._replace(other_date=_other_date(column, connection))
-            columns.append(column)
+            columns.append(Column(schema, table, name, type, bool(hidden), time))
     return columns
 
 
@@ -113,17 +102,6 @@ def _target(words: Sequence[str], verb: int) -> int:
     """Return the position of the table after ``INTO`` or ``UPDATE``."""
     at = verb + 1 + 2 * ("or" in words[verb + 1 : verb + 2])
     return at + 2 * ("." in words[at + 1 : at + 2])
-
-
-def _other_date(column: Column, connection: Any) -> str:
-    is_declared = TEMPORAL.match(column.type)
-    if column.schema == "temp" or not (is_declared or re.search("^$|CHAR|TEXT", column.type)):
-        return ""
-    table = f"{quoted(column.schema)}.{quoted(column.table)}"
-    cell = stored_time(connection, table, quoted(column.name))
-    if date := isinstance(cell, str) and OTHER_DATE.match(cell):
-        return _text(date[0])
-    return "0" if is_declared else ""  # stands for epoch seconds, Julian days and other formats
 
 
 def _text(value: str) -> str:
@@ -302,14 +280,9 @@ class Rewriter:
         times = {x.name.lower(): x.time or empty * (x.type == "DATE") for x in own}
         times |= {x.name.lower(): "" for x in own if x.time is None or x.type in ("", "TEXT")}
         times = {name: time and _text(time) for name, time in times.items()}
-        times |= {x.name.lower(): x.other_date for x in own if x.other_date}
-        endings = {
-            x.name.lower(): f", {times[x.name.lower()]}, {_text(x.name)}, {_text(x.type)})"
-            for x in own
-        }
         for first, end in self._assignments():
             if times.get(name := unquoted(words[first])):
-                self._wrap(first + 2, f"{STORED}(", end - 1, endings[name])
+                self._wrap(first + 2, f"{SPELLED}(", end - 1, f", {times[name]})")
         start = self._find(at, "values", "select", "with", "default")
         if words[verb] != "into" or words[start] == "default":
             return
@@ -321,7 +294,7 @@ class Rewriter:
             end = min(self._find(start, "conflict") - 1, self._find(start, "returning"))
             end += words[end] not in ("on", "returning")
             items = (
-                f"{STORED}({quoted(x)}{endings[x]}" if x in spelled else quoted(x) for x in names
+                f"{SPELLED}({quoted(x)}, {times[x]})" if x in spelled else quoted(x) for x in names
             )
             select = f") SELECT {', '.join(items)} FROM vgd_new WHERE true "  # noqa: S608 - quoted
             self._wrap(

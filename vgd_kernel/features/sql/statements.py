@@ -1,18 +1,18 @@
-"""Splits a node's SQL into statements, binds its placeholders, and analyzes column use.
+"""Splits a node's SQL into statements, and finds its placeholders, incoming tables and sums.
 
 Placeholders are the same for all engines: ``:name``, ``:"a name"`` or ``?``. A value never becomes
 part of the SQL. A statement's keywords only decide how it is run; the engine enforces what it may
-do.
+do. This module uses tokens alone, because SQL must run alike whether or not `syntax` can parse it.
 """
 
 from __future__ import annotations
 
 import math
 import re
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
-from itertools import accumulate, pairwise, takewhile
+from itertools import pairwise
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError, MessageError
@@ -30,23 +30,15 @@ _OWN_TOKENS = {
 _TOKENS = {name: re.compile(f"{own}|{_COMMON}", re.S | re.X) for name, own in _OWN_TOKENS.items()}
 _BLANK = re.compile(r"\s|--|/\*|#.", re.S)  # whitespace or a comment
 _IN = re.compile(r"(?i)(\bnot\s+)?\bin\s*(\(\s*)?\Z")
-_BEFORE_ALIAS = re.compile(r"""(?i)(?!(select|distinct|all|returning)$)[\w'")\]]""")
 
-_INSIDE_ITEMS = ("distinct from", "within group")
 _QUERIES = frozenset({"select", "with", "values", "from", "table", "pivot", "unpivot", "("})
-_COLUMN_PATTERN = re.compile(r"\bcolumns \(|\* (exclude|replace|rename|i?like) ")
 _REPORTS = frozenset({"show", "describe", "summarize", "explain", "pragma"})
 _CHANGES = frozenset({"insert", "update", "delete", "merge", "into"})
 _BEFORE_SOURCE = frozenset({"from", "join", "using", "describe", "summarize", "pivot", "unpivot"})
 _AFTER_SOURCES = frozenset(
     {"select", "where", "group", "order", "set", "values", "returning", "window"}
 )
-_AFTER_ITEMS = _AFTER_SOURCES | {",", ")", "from", "union", "intersect", "except", "limit"}
-_BEFORE_STAR = frozenset({"select", "distinct", "all", ","})
-_NAME = re.compile(r"""[^\W\d][\w$]*|["`\[].+""", re.S)
-_CONSTANTS = frozenset(
-    {"true", "false", "null", "current_date", "current_time", "current_timestamp", "current_user"}
-)
+_SUMS = ("sum", "avg", "total", "mean", "median")
 _TRANSACTIONS = frozenset({"begin", "start", "commit", "end", "rollback", "abort"})
 _TRAN = frozenset({"tran", "transaction", "distributed"})
 _ROUTINES = frozenset({"trigger", "function", "procedure", "definer"})
@@ -222,6 +214,7 @@ def _wrong_values(problem: str) -> MessageError:
     return MessageError(text, problem=problem)
 
 
+@lru_cache(maxsize=1024)
 def parse_script(sql: str, dialect: str) -> Script:
     """Split SQL into statements.
 
@@ -272,25 +265,6 @@ def tokens_of(sql: str, dialect: str) -> list[str]:
 
 def unquoted(name: str) -> str:
     return name[1:-1].replace('""', '"') if name.startswith(('"', "`", "[")) else name
-
-
-@lru_cache(maxsize=64)
-def aliases_of(sql: str) -> dict[str, str]:
-    """Map lowercase names to their aliases as written, or to "" if selected in lowercase."""
-    words = [token for token in tokens_of(sql, "postgresql") if not _BLANK.match(token)]
-    in_list, found = [False], list[tuple[int, int, str, str]]()  # for each open parenthesis
-    for before, word, after in zip(["", *words], words, [*words[1:], ","], strict=False):
-        if word == "(":
-            in_list.append(False)
-        elif word == ")" and in_list[1:]:
-            in_list.pop()
-        elif before.lower() != "as" and word.lower() in ("from", *_AFTER_SOURCES):
-            is_inside = in_list[-1] and f"{before} {word}".lower() in _INSIDE_ITEMS
-            in_list[-1] = is_inside or word.lower() in ("select", "returning")
-        elif in_list[-1] and after.lower() in _AFTER_ITEMS:
-            alias = unquoted(word) if _BEFORE_ALIAS.match(before) else ""
-            found.append((len(in_list), len(found), alias.lower() or word, alias))
-    return {name: alias for *_, name, alias in sorted(found, reverse=True)}  # the outermost wins
 
 
 def _sources(words: Sequence[str]) -> Iterator[str]:
@@ -354,16 +328,6 @@ def _statement(tokens: Sequence[str], words: Sequence[str], positions: Iterator[
     return Statement(tuple(map("".join, pieces)), tuple(keys), words[0], is_query)
 
 
-# Infers from SQL tokens which columns are summed, sorted or used as numbers.
-#
-# All names are in lowercase.
-
-_SUMS = ("sum", "avg", "total", "mean", "median")
-_OF_NUMBERS = (*_SUMS, "round", "abs", "floor", "ceil", "sqrt", "stddev", "variance")
-_NUMERIC_BEFORE = re.compile(r"(?:[-+*/%]|\b\d+ [<>]( =)?)$")
-_NUMERIC_AFTER = re.compile(r"[-+*/%]|(?:[<>]( =)?|(not )?between) (- )?\d")
-
-
 @lru_cache(maxsize=256)
 def _words(sql: str, dialect: str) -> list[str]:
     """Return the tokens without spaces, comments and qualifiers; do not change the list."""
@@ -412,209 +376,7 @@ def summed_columns(sql: str, dialect: str, columns: Sequence[str]) -> list[int]:
     return [at for at, name in names if name in aliases or any(f"{x}(" in name for x in _SUMS)]
 
 
-def calculated_names(sql: str, dialect: str) -> set[str]:
-    """Return the columns and placeholders in arithmetic, or compared by size with a number."""
-    words, names, calls = ["", *_words(sql, dialect), ""], set(), [""]
-    for at, word in enumerate(words[1:-1], 1):
-        before, after = words[at - 1], words[at + 1]
-        if word == "(":
-            calls.append(calls[-1] if before in ("coalesce", "ifnull", "(") else before)
-        elif word == ")":
-            calls = calls[:-1] or [""]
-        is_argument = before in ("(", "then", "else") and after in (")", ",", "else", "end", "when")
-        if (
-            (is_argument and calls[-1] in (*_OF_NUMBERS, "min", "max"))
-            or _NUMERIC_BEFORE.search(" ".join(words[max(at - 3, 0) : at]))
-            or _NUMERIC_AFTER.match(" ".join(words[at + 1 : at + 5]))
-        ):
-            names.add(unquoted(word.removeprefix(":")))
-    return names
-
-
-def function_arguments(sql: str, dialect: str) -> Iterator[tuple[str, str]]:
-    """Yield each function, and each of its arguments that is a single name; both in lowercase."""
-    words = _words(sql, dialect)
-    for at, (function, after) in enumerate(pairwise(words)):
-        if after != "(":
-            continue
-        if function == "extract":  # EXTRACT(part FROM name)
-            yield "date_part", unquoted("".join(words[at + 4 : at + 5]))
-        for item in _items(words[at + 2 :]):
-            if len(item) == 1:
-                yield function, unquoted(item[0])
-
-
-def sorted_names(sql: str, dialect: str) -> set[str]:
-    """Return the columns of ORDER BY."""
-    words = _words(sql, dialect)
-    lists = (_items(words[at + 2 :]) for at, word in enumerate(words) if word == "order")
-    return {unquoted(item[0]) for items in lists for item in items if item}
-
-
-def ranked_names(sql: str, dialect: str) -> set[str]:
-    """Return the columns whose order matters: in ORDER BY, ``<``, BETWEEN, min and max."""
-    words, names = words_of(sql, dialect), sorted_names(sql, dialect)
-    for at, word in enumerate(words):
-        if word[:1] in ("<", ">") or word in ("between", "min", "max"):
-            names.update(words[max(at - 2, 0) : at + 3])
-    return names
-
-
 @lru_cache(maxsize=64)
 def words_of(sql: str, dialect: str) -> tuple[str, ...]:
     """Return the lowercase tokens; names and placeholders have no quotes, qualifier or colon."""
     return tuple(unquoted(word.removeprefix(":")) for word in _words(sql, dialect))
-
-
-@lru_cache(maxsize=64)
-def compared_names(sql: str, dialect: str) -> list[tuple[str, str]]:
-    """Return each column that a condition compares with a named placeholder, and that name."""
-    name = r'"[^"]+"|`[^`]+`|\w+'
-    conditions = " ".join(_words(sql, dialect)).partition(" where ")[2]
-    pairs = re.findall(rf"({name}) (?:[=<>!] ?=?>?|(?:not )?in) ?(?:\( )?:({name})", conditions)
-    return [(unquoted(column), unquoted(key)) for column, key in pairs]
-
-
-def written_tables(sql: str, dialect: str) -> list[str]:
-    """Return the lowercase names after ``INTO`` and ``UPDATE``."""
-    words = _words(sql, dialect)
-    return [unquoted(words[at + 1]) for at, x in enumerate(words[:-1]) if x in ("into", "update")]
-
-
-def inserted_names(
-    sql: str, dialect: str, tables: Mapping[str, Mapping[str, str]], incoming: Sequence[str]
-) -> Iterator[tuple[str, str]]:
-    """Yield each stored column, placeholder or expression ("" if unknown) and its target's type."""
-    words = _words(sql, dialect)
-    for at in (at for at, word in enumerate(words[:-3]) if word in ("into", "update")):
-        types, rest = tables.get(unquoted(words[at + 1]), {}), words[at + 2 :]
-        for name, source in re.findall(r'("[^"]+"|\w+) = (\$ \d+)(?! [^\w,])', " ".join(rest)):
-            yield source.replace(" ", ""), types.get(unquoted(name), "")
-        rest = list(takewhile(";".__ne__, rest)) or ["set"]
-        for item in _items(rest[rest.index("set") + 1 :]) if "set" in rest else ():
-            yield from ((source, types.get(target, "")) for source, target in _assigned(item))
-        if is_merge := words[at - 1] == "merge":
-            rest = rest[rest.index("insert") + 1 :] if "insert" in rest else ["set"]
-        if rest[:2] == ["by", "name"] or (
-            is_merge and rest[:1] not in (["("], ["values"], ["set"])
-        ):
-            yield from ((name, types.get(name, "")) for name in incoming)
-            renamed = (x for x in _items(_select_first(rest[2:])[1:]) if x[1:-1] == ["as"])
-            yield from ((_source(x), types.get(unquoted(x[-1]), "")) for x in renamed)
-            continue
-        if words[at] == "update" or rest[0] == "set":
-            continue
-        targets = list(types)
-        if rest[0] == "(" and _QUERIES.isdisjoint(rest[1:2]):
-            targets = [unquoted("".join(item)) for item in _items(rest[1:])]
-            rest = rest[2 * len(targets) + 1 :]
-        rest = _select_first(rest[rest[:1] == ["("] :])
-        if "where" in rest and "from" not in rest[: rest.index("where")]:
-            rest = rest[: rest.index("where")]
-        is_list = rest[:1] == ["select"] or (
-            rest[:1] == ["values"] and ") , (" not in " ".join(rest)
-        )
-        if not is_list or _COLUMN_PATTERN.search(" ".join(rest)):
-            yield from (("", types.get(target, "")) for target in targets)
-            if is_list:
-                continue
-        items = _items(rest[2:] if rest[:1] == ["values"] else rest[1:])
-        sources = [_source(item) for item in items]
-        if {*sources} <= {"?"}:
-            sources = list(incoming)
-        elif "*" in sources:  # the width of a second one is unknown
-            star = sources.index("*")
-            sources[star:] = [*incoming, *takewhile("*".__ne__, sources[star + 1 :])]
-        pairs = zip(sources, targets, strict=False)
-        yield from ((source, types.get(target, "")) for source, target in pairs)
-
-
-def selects_all(sql: str, dialect: str) -> bool:
-    """Return whether SQL selects columns that it does not name, as ``SELECT *`` does."""
-    words = _words(sql, dialect)
-    has_star = any(pair[1] == "*" and pair[0] in _BEFORE_STAR for pair in pairwise(words))
-    return has_star or ("from" in words and not {"select", "delete", "update"} & {*words})
-
-
-def star_target(sql: str, dialect: str, tables: Mapping[str, Iterable[str]]) -> list[str] | None:
-    """Return the stored columns that ``*`` fills in ``INSERT`` or ``CREATE TABLE … AS``.
-
-    The list is empty if they are unknown. None means that no statement stores a ``*``.
-    """
-    for statement in parse_script(sql, dialect).statements:
-        words = _words(statement.text, dialect)
-        keyword = "table" if statement.verb == "create" else "into"
-        if keyword not in words[:-2] or not selects_all(statement.text, dialect):
-            continue
-        name, *rest = words[words.index(keyword) + 1 :]
-        if name == "if":  # IF NOT EXISTS
-            name, *rest = rest[2:]
-        columns = list(tables.get(unquoted(name), ()))
-        if rest[0] == "(" and _QUERIES.isdisjoint(rest[1:2]):
-            columns = [unquoted("".join(item)) for item in _items(rest[1:])]
-        items = list(_items(rest[rest.index("select") + 1 :])) if "select" in rest else []
-        if ["*"] not in items:
-            return columns
-        star = items.index(["*"])  # the items beside it fill the columns at both ends
-        return columns[star : len(columns) - len(items[star + 1 :])]
-    return None
-
-
-def column_candidates(sql: str, dialect: str, table: str, others: Collection[str]) -> list[str]:
-    """Return every name in SQL that could be a column of a table; keywords are among them.
-
-    Args:
-        others: The lowercase columns of its other sources. They count only if they are qualified
-            with the table's name or alias, or in ``USING``.
-    """
-    tokens = [token for token in tokens_of(sql, dialect) if not _BLANK.match(token)]
-    words = [unquoted(token).lower() for token in tokens]
-    without_as = [word for word in words if word != "as"]
-    qualifiers = {table.lower()}
-    qualifiers.update(after for word, after in pairwise(without_as) if word == table.lower())
-    candidates: dict[str, str] = {}
-    aliases: set[str] = set()
-    is_in_using = False
-    for at, (token, word) in enumerate(zip(tokens, words, strict=True)):
-        before = ["", "", *words[max(at - 2, 0) : at]][-2:]
-        is_in_using = before == ["using", "("] or (is_in_using and word != ")")
-        if not _NAME.fullmatch(token) or words[at + 1 : at + 2] in (["("], ["."]):
-            continue
-        if before[1] in ("as", ")"):
-            aliases.add(word)
-        is_own = is_in_using or (before[1] == "." and before[0] in qualifiers)
-        if is_own or not (word in others or word in aliases or word in _CONSTANTS):
-            candidates.setdefault(word, unquoted(token))
-    return list(candidates.values())
-
-
-def _select_first(words: list[str]) -> list[str]:
-    """Return the select list of DuckDB's ``FROM t SELECT a``, and other queries as they are."""
-    if words[:1] not in (["from"], ["table"]):
-        return words
-    depths = accumulate((word == "(") - (word == ")") for word in words)
-    outer = (at for at, depth in enumerate(depths) if not depth and words[at] == "select")
-    return words[start:] if (start := next(outer, 0)) else ["select", "*"]
-
-
-def _assigned(item: list[str]) -> Iterator[tuple[str, str]]:
-    """Yield the sources and targets of an item of SET: ``a = :a`` or ``(a, b) = (:a, :b)``."""
-    ends = {"where", "on", "returning", "" if "case" in item else "when"}
-    value = item[item.index("=") + 1 :] if "=" in item else []
-    if item[1:2] == ["="]:
-        yield _source([*takewhile(lambda word: word not in ends, value)]), unquoted(item[0])
-    elif item[:1] == ["("] and "(" in value:
-        value = value[value.index("(") + 1 :]
-        sources = map(_source, _items(value[value[:1] == ["select"] :]))
-        yield from ((next(sources, ""), _source(target)) for target in _items(item[1:]))
-
-
-def _source(item: list[str]) -> str:
-    """Return the name or expression in an item of a select list, without DISTINCT and an alias."""
-    if item[:3] == ["distinct", "on", "("]:
-        item = item[3 + sum(len(key) + 1 for key in _items(item[3:])) :]
-    item = item[item[:1] in (["distinct"], ["all"]) :]
-    item = item[:1] if item[1:2] == ["as"] else item[:-2] if item[-2:-1] == ["as"] else item
-    if item[1:] and not (item[0] == "$" and len(item) == 2):
-        return " ".join(item)
-    return unquoted("".join(item).removeprefix(":"))

@@ -53,8 +53,8 @@ class ThreadedConnection:
 
         return await self._call(work)
 
-    async def tables(self, sampled: Sequence[str] = ()) -> list[dict[str, Any]]:
-        return await self._call(lambda session: session.tables(sampled))
+    async def tables(self) -> list[dict[str, Any]]:
+        return await self._call(lambda session: session.tables())
 
     async def close(self) -> None:
         if self._thread is None:

@@ -25,19 +25,16 @@ def numeric_text_columns(value: Any) -> list[str]:
     ]
 
 
-def clock_text_columns(frame: Any, names: Iterable[str]) -> list[str]:
-    """Return the columns with text such as 7:45, among those with some lowercase names."""
-    named = ((str(name), cells) for name, cells in frame.items() if str(name).lower() in names)
-    is_strings, is_clock_text = functions()["is_strings"], functions()["is_clock_text"]
-    return [name for name, cells in named if is_strings(cells) and is_clock_text(cells)]
-
-
 async def with_numbers(ctx: Context, msg: Message, frame: Any, names: Sequence[str]) -> Any:
     """Return a copy with some columns as numbers, and warn about nonnumeric cells."""
     table = Table("table", frame)
-    code = table.assign({name: await asyncio.to_thread(numbers, table, name, "") for name in names})
-    converted = await asyncio.to_thread(evaluate, code, {table.name: frame})
-    silent = [name for name in names if not any(f'"{name}"' in each for each in table.warnings)]
+    columns, silent = {}, []
+    for name in names:
+        count = len(table.warnings)
+        columns[name] = await asyncio.to_thread(numbers, table, name, "")
+        if len(table.warnings) == count:
+            silent.append(name)
+    converted = await asyncio.to_thread(evaluate, table.assign(columns), {table.name: frame})
     readings = await asyncio.to_thread(list[str], _readings(frame, converted, silent))
     warnings = [*table.warnings, *readings]
     for warning in warnings:

@@ -246,7 +246,7 @@ def warnings_of(desk, query, payload=None, **config):
         return msgs[0]["payload"], [line.text for line in live.logs() if line.level == "warn"]
 
 
-def test_an_alias_keeps_its_capitals_or_is_named(desk):
+def test_an_alias_keeps_its_capitals_except_on_postgresql(desk):
     desk.config["setup"] = ORDERS.format(desk.table)
     for query, aliases in (
         ("SELECT sum(qty) AS Total, max(id) Größte FROM @", ["Total", "Größte"]),
@@ -257,7 +257,7 @@ def test_an_alias_keeps_its_capitals_or_is_named(desk):
         [row], warnings = warnings_of(desk, query)
         names = [each.lower() for each in aliases] if desk.engine == "postgresql" else aliases
         assert list(row) == names
-        assert {warning.split('"')[1] for warning in warnings} == {*aliases} - {*names}
+        assert warnings == []
 
 
 def test_a_column_that_comes_back_in_another_type_is_named_once(desk):
@@ -269,48 +269,42 @@ def test_a_column_that_comes_back_in_another_type_is_named_once(desk):
     [row], warnings = warnings_of(desk, "SELECT * FROM @")
     same = {"paid": True, "opens": "08:30:00", "items": ["a"], "seen": at, "n": 1, "note": "[]"}
     different = [name for name in same if repr(row[name]) != repr(same[name])]
+    if desk.engine == "sqlite":  # its rows have the stored values
+        assert (row["paid"], row["seen"]) == (1, at.isoformat())
+        different = [name for name in different if name not in ("paid", "seen")]
     assert [warning.split('"')[1] for warning in warnings] == different
 
 
 @only("sqlite", "duckdb", POSTGRESQL)
-def test_incoming_times_and_booleans_keep_their_type_or_are_named(desk):
+def test_incoming_times_and_booleans_keep_their_type_except_in_rows_from_sqlite(desk):
     rows = [{"seen": datetime.fromisoformat("2026-03-29T01:30"), "paid": True}]
     result, warnings = warnings_of(desk, "SELECT * FROM payload", rows)
-    named = [warning.split('"')[1] for warning in warnings]
-    assert named == [name for name in rows[0] if repr(result[0][name]) != repr(rows[0][name])]
+    stored = [{"seen": "2026-03-29T01:30:00", "paid": 1}]
+    assert (repr(result), warnings) == (repr(stored if desk.engine == "sqlite" else rows), [])
     frame, warnings = warnings_of(desk, "SELECT * FROM payload", rows, output="dataframe")
     assert (frame.to_dict("records"), warnings) == (rows, [])
 
 
 ZONED = datetime.fromisoformat("2026-02-01T00:30+01:00")
 IN_UTC = ZONED.astimezone(UTC)
-TYPED = ("duckdb", "postgresql", "mariadb")
-LOSSES = {  # column: type, a value that it keeps, one that it changes, the effect, the engines
-    "qty": ("INTEGER", 2.0, 2.5, "round", TYPED),
-    "price": ("DECIMAL(10, 2)", 0.1 + 0.2, 1.2345, "round", TYPED),
-    "single": ("FLOAT4", 0.1, 1234567.89, "round", TYPED),
-    "code": ("INTEGER", "7", "007", "leading zeros", TYPED),
-    "due": ("DATE", "2024-02-03", "03/02/24", "misread", TYPED),
-    "naive": ("TIMESTAMP", ZONED.replace(tzinfo=None), ZONED, "drops the time zone", TYPED[:2]),
-    "zoned": ("TIMESTAMPTZ", IN_UTC, ZONED.replace(tzinfo=None), "assumes", TYPED[:2]),
-    "local": ("TIMESTAMPTZ", IN_UTC, ZONED, "does not keep the time zone", TYPED[:2]),
+LOSSES = {  # column: type, a value that it keeps, one that it changes, the effect
+    "qty": ("INTEGER", 2.0, 2.5, "round"),
+    "price": ("DECIMAL(10, 2)", 0.1 + 0.2, 1.2345, "round"),
+    "single": ("FLOAT4", 0.1, 1234567.89, "round"),
+    "code": ("INTEGER", "7", "007", "leading zeros"),
+    "due": ("DATE", "2024-02-03", "03/02/24", "misread"),
+    "naive": ("TIMESTAMP", ZONED.replace(tzinfo=None), ZONED, "drops the time zone"),
+    "zoned": ("TIMESTAMPTZ", IN_UTC, ZONED.replace(tzinfo=None), "assumes"),
+    "local": ("TIMESTAMPTZ", IN_UTC, ZONED, "does not keep the time zone"),
 }
 
 
-@only("duckdb", POSTGRESQL, MARIADB)
-def test_a_column_that_changes_a_value_is_named_once(desk):
-    cases = {name: case for name, case in LOSSES.items() if desk.engine in case[-1]}
-    columns = ", ".join(f"{name} {case[0]}" for name, case in cases.items())
-    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} ({columns})"
-    kept, changed = ({name: case[at] for name, case in cases.items()} for at in (1, 2))
-    insert = f"INSERT INTO @ VALUES ({', '.join(f':{name}' for name in cases)})"
-    for payload in (changed, pd.DataFrame([changed] * 20)):
-        warnings = warnings_of(desk, insert, payload)[1]
-        assert [warning.split('"')[1] for warning in warnings] == list(cases)
-        assert all(case[3] in text for case, text in zip(cases.values(), warnings, strict=True))
-    assert warnings_of(desk, insert, [kept])[1] == []
-    [warning] = warnings_of(desk, "INSERT INTO @ (qty) SELECT qty FROM payload", [changed])[1]
-    assert '"qty" is stored as INTEGER' in warning
+def test_an_insert_means_what_its_engine_says(desk):
+    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (qty INTEGER)"
+    for query in ("INSERT INTO @ VALUES (:qty)", "INSERT INTO @ SELECT qty FROM payload"):
+        assert warnings_of(desk, query, [{"qty": 2.7}]) == ([], [])
+    stored = 2.7 if desk.engine == "sqlite" else 3
+    assert desk.rows("SELECT DISTINCT qty FROM @") == [{"qty": stored}]
 
 
 @only("duckdb", POSTGRESQL)
@@ -323,6 +317,7 @@ def test_an_appended_table_is_refused_or_named_if_a_column_changes_it(desk):
         rows = [{name.title(): case[at] for name, case in cases.items()}]
         warnings = warnings_of(desk, "", rows, table=desk.table)[1]
         assert [warning.split('"')[1] for warning in warnings] == expected
+        assert all(cases[name][3] in text for name, text in zip(expected, warnings, strict=True))
 
 
 @only(MARIADB)
@@ -459,14 +454,13 @@ def test_a_zoned_time_is_stored_as_its_own_day(desk):
 
 
 @only("duckdb", POSTGRESQL)
-def test_the_length_of_a_month_and_padding_are_named(desk):
+def test_the_length_of_a_month_is_named(desk):
     desk.rows("CREATE TABLE @_x AS SELECT interval '1 month' AS m, interval '1 year' AS y, 1 AS n")
     [row], warnings = warnings_of(desk, "SELECT * FROM @_x")
     assert (row["m"], row["n"]) == (30 * 86_400, 1)
     assert [warning[:21] for warning in warnings] == [f'Column "{x}" has months' for x in "my"]
     query = "SELECT 'ab'::char(5) AS a, 'ab'::char(2) AS b, interval '400 days' AS c"
-    [row], warnings = warnings_of(desk, query)
-    assert [warning.split('"')[1] for warning in warnings] == ["a"] * (row["a"] != "ab")
+    assert warnings_of(desk, query)[1] == []
 
 
 def test_a_refused_statement_is_explained_in_whole_sentences():
@@ -669,6 +663,15 @@ def test_a_retry_skips_what_earlier_attempts_committed(desk, attempt, tmp_path, 
     assert attempt([1, 1, 1, 2], query) == [True, True, False, False]
     assert attempt([2, 1, 1, 1], query) == [True] * 4
     assert ([row["id"] for row in desk.rows()], warning_of(tmp_path)) == ([1, 1, 1, 2], "")
+
+
+@only("sqlite")
+def test_a_retry_skips_an_unparsed_insert_only_if_no_rows_were_deleted(desk, attempt, monkeypatch):
+    monkeypatch.setattr("vgd_kernel.features.sql.effects.tree_of", lambda *_: None)
+    query = "INSERT INTO @ VALUES (:id)"
+    assert [attempt([1], query), attempt([1], query)] == [[False], [True]]
+    assert attempt([1], query, first="DELETE FROM @") == [False]
+    assert desk.rows() == [{"id": 1}]
 
 
 @only("sqlite")
@@ -907,12 +910,9 @@ def test_a_warning_of_postgresql_is_passed_on(desk):
 def test_a_float_that_becomes_text_keeps_its_digits_or_is_named(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (s VARCHAR(9), t TEXT)"
     frame = pd.DataFrame({"s": [4711, None], "t": "1.0"})
-    insert = "INSERT INTO @ VALUES (:s, :t)"
-    for query, table in [(insert, ""), ("", desk.table)]:
-        desk.rows("DELETE FROM @")
-        warnings = warnings_of(desk, query, frame, table=table)[1]
-        [row] = desk.rows("SELECT max(s) AS s FROM @")
-        assert [x.split('"')[1] for x in warnings] == {"4711": [], "4711.0": ["s"]}[row["s"]]
+    warnings = warnings_of(desk, "", frame, table=desk.table)[1]
+    [row] = desk.rows("SELECT max(s) AS s FROM @")
+    assert [x.split('"')[1] for x in warnings] == {"4711": [], "4711.0": ["s"]}[row["s"]]
 
 
 @only(POSTGRESQL, MARIADB)
@@ -922,7 +922,7 @@ def test_dropped_fractions_of_a_second_are_named(desk):
     expected = ["a", "d"] if desk.engine == "mariadb" else ["a"]
     for time, names in (("10:00:00.900", expected), ("10:00:00.000", [])):
         row = dict.fromkeys("abcd", datetime.fromisoformat(f"2026-02-01 {time}"))
-        warnings = warnings_of(desk, "INSERT INTO @ VALUES (:a, :b, :c, :d)", row)[1]
+        warnings = warnings_of(desk, "", row, table=desk.table)[1]
         assert [x.split('"')[1] for x in warnings if "fractions" in x] == names
 
 
@@ -941,69 +941,55 @@ def test_a_delete_that_removes_the_rows_of_its_own_message_warns(desk):
     assert "DELETE runs for each incoming row" in warning
 
 
-@only(POSTGRESQL, MARIADB)
-def test_a_duration_in_a_time_column_is_kept_or_named(desk):
+@only(MARIADB)
+def test_a_duration_in_a_time_column_is_kept(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (id INT, v TIME)"
     frame = pd.DataFrame({"id": [1, 2, 3], "v": pd.to_timedelta(["30h", "-90min", None])})
     warnings = warnings_of(desk, "INSERT INTO @ VALUES (:id, :v)", frame)[1]
-    assert ["wraps" in x for x in warnings] == [True] * (desk.engine == "postgresql")
-    if desk.engine == "mariadb":
-        desk.rows("INSERT INTO @ VALUES (4, ?)", [frame.v[1].to_pytimedelta()])
-        rows = desk.rows("SELECT DISTINCT * FROM @ ORDER BY id")
-        assert [row["v"] for row in rows] == [108_000, -5400, None, -5400]
+    assert warnings == []
+    desk.rows("INSERT INTO @ VALUES (4, ?)", [frame.v[1].to_pytimedelta()])
+    rows = desk.rows("SELECT DISTINCT * FROM @ ORDER BY id")
+    assert [row["v"] for row in rows] == [108_000, -5400, None, -5400]
 
 
 @only(MARIADB)
-def test_mariadb_names_what_it_reads_as_text_or_as_an_escape(desk):
-    query = r"""SELECT "name" AS a, 'C:\new' AS b, CAST(1234567 AS FLOAT) AS c"""
-    escape, name, digits = sorted(warnings_of(desk, query)[1], reverse=True)
-    assert r"reads \n in" in escape
-    assert 'reads "name" as text' in name
-    assert "6 digits" in digits
-    assert warnings_of(desk, r"""SELECT 'C:\\new "x"' AS "A b", :"c d" AS e""", {"c d": 1})[1] == []
+def test_a_float_that_mariadb_sends_with_fewer_digits_is_named(desk):
+    [warning] = warnings_of(desk, "SELECT CAST(1234567 AS FLOAT) AS c")[1]
+    assert "6 digits" in warning
 
 
 @pytest.mark.long
 @pytest.mark.parametrize(
-    ("desk", "type", "kept", "changed", "insert"),
+    ("desk", "type", "kept", "changed"),
     [
-        pytest.param(*case, marks=pytest.mark.needs(case[0]) if case[0] in TYPED[1:] else [])
+        pytest.param(*case, marks=pytest.mark.needs(case[0]) if case[0] != "duckdb" else [])
         for case in (
-            ("mariadb", "INT", "7", "007", "REPLACE INTO @ VALUES (:v)"),
-            ("mariadb", "INT", "7", "007", "INSERT INTO @ SET v = :v"),
-            ("mariadb", "ENUM('0', '1')", "1", 1, ""),
-            ("mariadb", "INT AUTO_INCREMENT, KEY (v)", 10, 0, ""),
-            ("mariadb", "YEAR", 2024, 24, ""),
-            ("mariadb", "TIMESTAMP NOT NULL DEFAULT now()", "2026-01-01", None, ""),
-            ("postgresql", "MONEY", "1.23", "1.234", ""),
-            ("postgresql", "@_eur", 1.23, 1.234, ""),
-            ("postgresql", "INT[]", [1, 2], [1.5, 2.5], ""),
-            ("duckdb", "INT", 1, 1.5, "INSERT INTO @ SELECT :v WHERE true"),
-            ("duckdb", "DOUBLE", 2**53, 2**53 + 1, ""),
-            ("sqlite", "REAL", 2**53, 2**53 + 1, ""),
-            ("sqlite", "INT", 1.5, "007", ""),
-            ("duckdb", "BOOLEAN", 1, 2, ""),
-            ("duckdb", "TIMESTAMP(0)", "2026-03-01 23:59:59", "2026-03-01 23:59:59.7", ""),
+            ("mariadb", "ENUM('0', '1')", "1", 1),
+            ("mariadb", "INT AUTO_INCREMENT, KEY (v)", 10, 0),
+            ("mariadb", "YEAR", 2024, 24),
+            ("mariadb", "TIMESTAMP NOT NULL DEFAULT now()", "2026-01-01", None),
+            ("postgresql", "MONEY", "1.23", "1.234"),
+            ("postgresql", "@_eur", 1.23, 1.234),
+            ("duckdb", "TIMESTAMP(0)", "2026-03-01 23:59:59", "2026-03-01 23:59:59.7"),
         )
     ],
     indirect=["desk"],
 )
-def test_a_special_type_that_changes_a_value_is_named(desk, type, kept, changed, insert):
+def test_a_special_type_that_changes_a_value_is_named(desk, type, kept, changed):
     if "@" in type:
         desk.rows("CREATE DOMAIN @_eur AS NUMERIC(8, 2)", setup="")
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS @ (v {type})".replace("@", desk.table)
     for value, expected in ((kept, []), (changed, ["v"])):
-        warnings = warnings_of(desk, insert or "INSERT INTO @ VALUES (:v)", {"v": value})[1]
+        warnings = warnings_of(desk, "", {"v": value}, table=desk.table)[1]
         assert [warning.split('"')[1] for warning in warnings] == expected
 
 
 @only("duckdb", POSTGRESQL, MARIADB)
 def test_a_decimal_that_loses_digits_is_named(desk):
     query = "SELECT CAST('123456789012345678.91' AS DECIMAL(20, 2)) AS v, 1.5 AS w, 1.0 / 3 AS x"
-    rounded = ["x"] * (desk.engine == "mariadb")  # it is 0.33333 there
     for output, effect in (("rows", "Use a DataFrame"), ("dataframe", "returned as decimals")):
         warnings = warnings_of(desk, query, output=output)[1]
-        assert [x.split('"')[1] for x in warnings] == [*rounded, "v"]
+        assert [x.split('"')[1] for x in warnings] == ["v"]
         assert effect in warnings[-1]
 
 
@@ -1061,24 +1047,18 @@ def test_nan_in_a_list_is_null(desk):
 
 
 @only("duckdb", MARIADB)
-def test_a_code_that_is_compared_with_a_number_is_named(desk, tmp_path, monkeypatch):
+def test_a_code_is_compared_as_text(desk):
     desk.rows("INSERT INTO @ VALUES (1, '007')")
-    monkeypatch.setenv(APPENDS_VARIABLE, str(tmp_path / APPENDS))
     query = "SELECT id FROM @ WHERE name = :c AND id IN :id"
     assert warnings_of(desk, query, {"c": "7", "id": [1]}) == ([], [])
-    [warning] = warnings_of(desk, query, {"c": 7, "id": [1]})[1]
-    assert warning.startswith('Column "name"')
-    assert warning_of(tmp_path) == warning
 
 
 @only("sqlite")
-def test_a_pandas_date_matches_a_day_and_a_time_in_a_date_column_is_named(desk):
+def test_a_pandas_date_matches_a_day(desk):
     desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (d DATE)"
     day, insert = pd.Timestamp("2026-03-02"), "INSERT INTO @ VALUES (:x)"
     assert warnings_of(desk, insert, {"x": day})[1] == []
     assert desk.rows("SELECT max(d) d FROM @ WHERE d IN :x", {"x": [day]}) == [{"d": "2026-03-02"}]
-    [warning] = warnings_of(desk, insert, {"x": day.replace(hour=8)})[1]
-    assert "keeps a time of day" in warning
 
 
 @pytest.mark.parametrize("day", ["d", "date(d)"])
@@ -1128,10 +1108,10 @@ def test_a_join_compares_text_as_the_stored_column_does(desk, collation, matches
         "INSERT OR REPLACE INTO @ SELECT * FROM payload",
     ],
 )
-def test_an_upsert_that_drops_a_later_row_warns(desk, query):
+def test_an_upsert_in_duckdb_keeps_the_first_row_of_a_key(desk, query):
     assert warnings_of(desk, query, pd.DataFrame({"id": [1, 2], "name": ["a", "b"]}))[1] == []
-    [warning] = warnings_of(desk, query, pd.DataFrame({"id": 3, "name": ["a", "b"]}))[1]
-    assert ("only the first" in warning, desk.rows()[-1]["name"]) == (True, "a")
+    desk.rows(query, pd.DataFrame({"id": 3, "name": ["a", "b"]}))
+    assert desk.rows()[-1]["name"] == "a"
 
 
 def test_a_batch_is_one_transaction(desk):
@@ -1141,22 +1121,6 @@ def test_a_batch_is_one_transaction(desk):
     msgs = send_all(live, [{"payload": id} for id in (1, 2, 3, 1)])
     assert sorted(msg["payload"] for msg in msgs if "error" in msg) == [1, 3]
     assert [row["id"] for row in desk.rows()] == [1, 2]
-
-
-@only("duckdb", POSTGRESQL, MARIADB)
-@pytest.mark.parametrize(
-    "query",
-    [
-        "DELETE FROM @ WHERE n = :n; INSERT INTO @ (v) SELECT v FROM payload",
-        "INSERT INTO @ (v, n) SELECT DISTINCT v AS amount, :n FROM payload",
-        "INSERT INTO @ SELECT p.*, :n FROM payload p",
-    ],
-)
-def test_a_rounded_incoming_column_is_named_beside_parameters(desk, query):
-    desk.config["setup"] = f"CREATE TABLE IF NOT EXISTS {desk.table} (v DECIMAL(8, 2), n INTEGER)"
-    with desk.start(query) as live:
-        assert "error" not in call(live, payload=pd.DataFrame({"v": [12.345]}), params={"n": 1})
-        assert any("may round" in line.text for line in live.logs())
 
 
 @only("sqlite", "duckdb", POSTGRESQL)
@@ -1302,7 +1266,8 @@ def test_a_live_node_sees_changed_column_types(desk, query):
         desk.rows("DROP TABLE @_x; CREATE TABLE @_x (v DECIMAL(10, 1))")
         texts = [str(call(live, payload=[{"v": 1.25}]).get("error"))]
         texts += [line.text for line in live.logs()]
-        assert any("round its values" in text for text in texts) == (desk.engine != "sqlite")
+        is_named = desk.engine != "sqlite" and not query
+        assert any("round its values" in text for text in texts) == is_named
 
 
 def test_a_duration_is_the_same_by_every_way_in(desk):
@@ -1317,46 +1282,37 @@ def test_a_duration_is_the_same_by_every_way_in(desk):
     assert desk.rows("SELECT s FROM @_x WHERE s > :x", {"x": span}) == []
     for source, total in ((name, 64_800), ("payload", 5400)):
         query = f"SELECT {{}} AS n FROM {source}"
-        seconds = "sum(epoch(s))" if desk.engine == "duckdb" else "sum(s)"  # it has no such sum
-        rows, warnings = warnings_of(desk, query.format(seconds), frame)
-        if desk.engine == "mariadb":
-            assert "TIME_TO_SEC" in warnings.pop()
-            rows, warnings = warnings_of(desk, query.format("sum(TIME_TO_SEC(s))"), frame)
+        sums = {"duckdb": "sum(epoch(s))", "mariadb": "sum(TIME_TO_SEC(s))"}
+        rows, warnings = warnings_of(desk, query.format(sums.get(desk.engine, "sum(s)")), frame)
         assert (rows, warnings) == ([{"n": total}], [])
 
 
 MONTH_END = pd.DataFrame({"a": [date(2026, 1, 30)], "b": [date(2026, 2, 2)], "n": [1]})
 
 
-def test_date_arithmetic_is_right_or_names_the_function(desk):
-    advice = {"sqlite": "julianday()", "mariadb": "DATEDIFF()"}.get(desk.engine)
+@only("duckdb", POSTGRESQL)
+def test_dates_take_part_in_arithmetic(desk):
     desk.rows("", MONTH_END, table=f"{desk.table}_x")
     for query, payload, expected in (
         ("SELECT b - a AS v FROM payload", MONTH_END, 3),
         ("SELECT w + 3 AS v FROM (SELECT a AS w FROM @_x) s", None, "2026-02-02"),
         ("SELECT :d + 3 AS v", {"d": date(2026, 1, 30)}, "2026-02-02"),
     ):
-        rows, warnings = warnings_of(desk, query, payload)
-        if advice:
-            assert any(advice in warning for warning in warnings), query
-        else:
-            assert (rows, warnings) == ([{"v": expected}], [])
-    if advice:
-        days = "DATEDIFF(b, a)" if desk.engine == "mariadb" else "julianday(b) - julianday(a)"
-        assert warnings_of(desk, f"SELECT {days} AS v FROM payload", MONTH_END) == ([{"v": 3}], [])
+        assert warnings_of(desk, query, payload) == ([{"v": expected}], [])
+
+
+@only("sqlite", MARIADB)
+def test_date_functions_take_incoming_dates(desk):
+    days = "DATEDIFF(b, a)" if desk.engine == "mariadb" else "julianday(b) - julianday(a)"
+    assert warnings_of(desk, f"SELECT {days} AS v FROM payload", MONTH_END) == ([{"v": 3}], [])
 
 
 @only("sqlite")
-def test_sqlite_names_columns_that_do_not_act_as_their_type(desk):
+def test_sqlite_calculates_with_stored_decimals_and_dates(desk):
     desk.rows("CREATE TABLE @_x (m DECIMAL(10, 2), d TEXT)")
     desk.rows("INSERT INTO @_x VALUES (7.00, '2026-01-30')")
-    for wrong, text, right, expected in (
-        ("m / 2 AS v FROM @_x", "1.0 * m", "1.0 * m / 2 AS v FROM @_x", 3.5),
-        ("CAST(d AS DATE) AS v FROM @_x", "date(", "date(d) AS v FROM @_x", "2026-01-30"),
-    ):
-        [warning] = warnings_of(desk, f"SELECT {wrong}")[1]
-        assert text in warning
-        assert warnings_of(desk, f"SELECT {right}") == ([{"v": expected}], [])
+    query = "SELECT m / 2 AS whole, 1.0 * m / 2 AS half, date(d) AS d FROM @_x"
+    assert warnings_of(desk, query) == ([{"whole": 3, "half": 3.5, "d": "2026-01-30"}], [])
 
 
 def test_an_incoming_time_of_day_is_compared_as_a_time(desk):
@@ -1407,23 +1363,6 @@ def test_periods_and_numpy_times_keep_their_meaning(desk):
 
 def test_small_integers_have_large_products(desk):
     assert desk.rows("SELECT :a * :a AS p", {"a": 300}) == [{"p": 90_000}]
-
-
-@only(MARIADB)
-def test_mariadb_names_its_own_arithmetic(desk):
-    for query, cells, text in (
-        ("SELECT x || x AS v FROM payload", ["1"], "CONCAT"),
-        ("SELECT avg(x) AS v FROM payload", [0, 0, 1], "AS DOUBLE"),
-        ("SELECT DISTINCT x FROM payload", ["a", "a "], "trailing spaces"),
-        (
-            "WITH c AS (SELECT x AS w FROM payload) SELECT sum(w) AS v FROM c",
-            pd.to_timedelta(["90min"]),
-            "TIME_TO_SEC",
-        ),
-        ("REPLACE INTO @ (id) SELECT x FROM payload", pd.to_timedelta(["90min"]), "TIME_TO_SEC"),
-    ):
-        [warning] = warnings_of(desk, query, pd.DataFrame({"x": cells}))[1]
-        assert text in warning
 
 
 @pytest.mark.parametrize("setup", ["", "CREATE TABLE IF NOT EXISTS {} (id BIGINT)"])
@@ -1542,28 +1481,11 @@ def test_a_column_that_starts_empty_is_named(desk):
 
 
 @only("sqlite")
-def test_sqlite_names_text_in_other_columns(desk):
-    desk.rows("CREATE TABLE flags (b boolean, n integer)")
-    assert stored_and_read(desk, "flags", [{"b": True, "n": "5"}])[1] == []
-    remarks = stored_and_read(desk, "flags", [{"b": "true", "n": ""}])[1]
-    assert sum("keeps text" in text for text in remarks) == 2
-
-
-@only("sqlite")
 def test_replacing_with_each_part_of_a_sequence_is_named(desk):
     with desk.start("", table="parts", if_exists="replace", transaction="sequence") as live:
         parts = [{"id": "a", "index": at, "count": 2} for at in range(2)]
         send_all(live, [{"payload": {"id": 1}, "parts": each} for each in parts])
         assert any("only the last remains" in line.text for line in live.logs())
-
-
-@pytest.mark.parametrize("operator", ["=", ">="])
-def test_a_day_compared_with_a_time_is_named(desk, operator):
-    desk.rows("CREATE TABLE @_x (v DATE)")
-    for value, is_named in (("2026-03-01T06:00:00", True), ("2026-03-01", False)):
-        with desk.start(f"SELECT v FROM @_x WHERE v {operator} :w") as live:
-            call(live, payload={"w": value})
-            assert any("Send only the day" in line.text for line in live.logs()) == is_named
 
 
 def test_documented_differences_in_rounding(desk):

@@ -1,4 +1,4 @@
-"""A stored column gets a warning for each thing that it loses."""
+"""Values survive the conversions of the sql node, or a warning names their column."""
 
 import sqlite3
 from contextlib import closing
@@ -9,12 +9,11 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 import pytest
-from patience import PATIENCE_S
 from sql_nodes import Desk, call
 
 from vgd_kernel import Flow
 from vgd_kernel.features.sql.losses import losses
-from vgd_kernel.features.sql.model import Arguments, Database
+from vgd_kernel.features.sql.model import Database
 from vgd_kernel.features.sql.results import Fetched
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     as_declared,
@@ -49,91 +48,10 @@ FINE = pd.Timestamp("2023-11-14 23:13:20.123456789", tz="Europe/Berlin")
     ],
 )
 def test_no_loss_hides_another(engine, type, cell, effects):
-    table, database = pd.DataFrame({"at": [cell]}), Database(engine=engine, table="t")
-    warnings = losses(Arguments(table, table), "", database, {"t": {"at": type}})
+    table = pd.DataFrame({"at": [cell]})
+    warnings = losses(table, {"at": type}, engine)
     for warning, effect in zip(warnings, effects, strict=True):
         assert effect in warning
-
-
-@pytest.mark.parametrize(
-    "sql",
-    [
-        "INSERT INTO t BY NAME SELECT * FROM payload",
-        "INSERT INTO t FROM payload",
-        "INSERT INTO t (v, id) FROM payload WHERE id IN (SELECT 1) SELECT v, id",
-        "INSERT INTO t (v, id) (FROM payload SELECT v, id)",
-        "INSERT INTO t SELECT [id, 2][1], v FROM payload",
-        "INSERT INTO t (SELECT id, v FROM payload)",
-        "MERGE INTO t USING payload p ON t.id = p.id WHEN NOT MATCHED THEN INSERT",
-        "MERGE INTO t USING payload p USING (id) WHEN NOT MATCHED THEN INSERT VALUES (p.id, p.v)",
-        "MERGE INTO t USING payload p ON t.id = p.id WHEN MATCHED THEN UPDATE SET v = p.v",
-        "UPDATE t SET v = :v WHERE id = :id",
-        "UPDATE t SET v = p.v FROM payload p",
-        "UPDATE t SET (id, v) = (:id, :v) WHERE id = :id",
-        "UPDATE t SET (id, v) = (SELECT id, v FROM payload)",
-        "UPDATE t SET id = ?, v = ?",
-    ],
-)
-def test_every_way_to_store_a_column_is_checked(sql):
-    table = pd.DataFrame({"id": [1], "v": [pd.Timestamp("2024-01-01 10:30")]})
-    types = {"t": {"id": "INTEGER", "v": "DATE"}}
-    (warning,) = {*losses(Arguments(table, table), sql, Database(engine="duckdb"), types)}
-    assert '"v" is stored as DATE, which drops the time of day' in warning
-
-
-@pytest.mark.parametrize(("type", "effect"), [("DATE", "time of day"), ("TIMESTAMP", "time zone")])
-@pytest.mark.parametrize(
-    ("sql", "warns"),
-    [
-        ("UPDATE t SET d = (SELECT v FROM payload p WHERE p.id = t.id)", True),
-        ("UPDATE t SET d = CASE WHEN id = 1 THEN :v END WHERE id = :id", True),
-        ("INSERT INTO t SELECT id + 10, max(v) FROM payload GROUP BY id", True),
-        ("INSERT INTO t SELECT id, w FROM (SELECT id, v AS w FROM payload)", True),
-        ("INSERT INTO t WITH p AS (SELECT * FROM payload) SELECT * FROM p", True),
-        ("INSERT INTO t VALUES (0, NULL), (:id, :v)", True),
-        ("INSERT INTO t (d) SELECT COLUMNS('^v') FROM payload", True),
-        ("INSERT INTO t (d) SELECT * EXCLUDE (id) FROM payload", True),
-        ("INSERT INTO t SELECT id, max(v)::DATE FROM payload GROUP BY id", False),
-        ("INSERT INTO t SELECT id, CAST(v AS DATE) AS v FROM payload", False),
-        ("INSERT INTO t SELECT id, current_date FROM payload WHERE v > (SELECT now())", False),
-        ("INSERT INTO t (id) SELECT max(id) FROM payload GROUP BY v", False),
-        ("UPDATE t SET d = d + 1 WHERE d < :v", False),
-        ("UPDATE t SET id = :id WHERE d < :v", False),
-    ],
-)
-def test_times_that_cannot_be_followed_get_a_warning(sql, warns, type, effect):
-    table = pd.DataFrame({"id": [1], "v": [FINE.floor("s")]})
-    types = {"t": {"id": "INTEGER", "d": type}}
-    text = " ".join(losses(Arguments(table, table), sql, Database(engine="duckdb"), types))
-    assert f'"v" may be stored as {type}, which drops the {effect}' in text if warns else not text
-
-
-@pytest.mark.parametrize(
-    ("type", "value", "effect"),
-    [
-        ("STRUCT(n INTEGER, a DATE)", "{'n': id, 'a': v}", "time of day"),
-        ("STRUCT(a TIMESTAMP)[]", "list({'a': v})", "time zone"),
-        ("DATE[]", "[v, v]", "time of day"),
-        ("STRUCT(a TIMESTAMP WITH TIME ZONE)", "{'a': v}", ""),
-    ],
-)
-def test_times_in_nested_columns_get_a_warning(type, value, effect):
-    table, sql = (
-        pd.DataFrame({"id": [1], "v": [FINE]}),
-        f"INSERT INTO t SELECT {value} FROM payload",
-    )
-    types = {"t": {"d": type}}
-    text = " ".join(losses(Arguments(table, table), sql, Database(engine="duckdb"), types))
-    assert f"which drops the {effect}" in text if effect else not text
-
-
-@pytest.mark.integration
-def test_an_insert_inside_with_is_checked(stack, url):
-    desk = Desk(stack, engine="server", credentials={"url": url})
-    sql = "WITH i AS (INSERT INTO @ SELECT v FROM payload RETURNING v) SELECT count(*) FROM i"
-    live = desk.start(sql, setup=f"CREATE TABLE {desk.table} (v DATE)")
-    call(live, payload=pd.DataFrame({"v": [pd.Timestamp("2024-07-01 15:30")]}))
-    assert any("drops the time of day" in line.text for line in live.logs())
 
 
 @pytest.mark.integration
@@ -233,11 +151,8 @@ def test_exact_decimals_return_from_postgresql_as_decimals(stack, url):
 
 @pytest.mark.parametrize(("dtype", "count"), [("float32", 0), ("float64", 1)])
 def test_single_precision_rounds_only_doubles(dtype, count):
-    table, database = (
-        pd.DataFrame({"x": [1 / 3]}, dtype=dtype),
-        Database(engine="duckdb", table="t"),
-    )
-    assert len([*losses(Arguments(table, table), "", database, {"t": {"x": "FLOAT"}})]) == count
+    table = pd.DataFrame({"x": [1 / 3]}, dtype=dtype)
+    assert len([*losses(table, {"x": "FLOAT"}, "duckdb")]) == count
 
 
 @pytest.mark.integration
@@ -266,28 +181,9 @@ def test_arrays_of_decimals_keep_their_digits_or_get_a_warning(output, is_exact)
     database = Database(engine="duckdb", output=output, exact_decimals=is_exact)
     result = Fetched(["long", "short", "one"], rows).result(database)
     is_kept = is_exact and output == "dataframe"
-    names = [warning.split('"')[1] for warning in result.warnings]
+    names = [warning.split('"')[1] for warning in (*result.warnings, *result.type_warnings)]
     assert sorted(names) == ["long", "one"] * (not is_kept)  # "one" is rounded, or changes its type
     assert pd.DataFrame(result.rows)["long"][1] == [[None, LONG if is_kept else float(LONG)]]
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    "sql", ["SELECT * FROM payload", "BY NAME FROM payload RETURNING id", "VALUES (:id, :item)"]
-)
-def test_statements_warn_of_the_nested_values_that_they_change(stack, sql):
-    setup = "CREATE TABLE t (id INT, item STRUCT(kg INT, tags TEXT[]))"
-    desk = Desk(stack, engine="duckdb", setup=setup)
-    for item, count in (
-        ({"kg": 2.0, "tags": []}, 0),
-        ({"kg": None}, 0),
-        ({"kg": 2.6}, 1),
-        ({"kg": "007"}, 1),
-        ({"kg": 2, "coupon": "X"}, 1),
-    ):
-        with desk.start(f"INSERT INTO t {sql}") as live:
-            assert "error" not in call(live, payload=[{"id": 1, "item": item}])
-            assert ['"item" is stored as' in line.text for line in live.logs()] == [True] * count
 
 
 def test_nan_does_not_turn_an_array_of_decimals_into_floats():
@@ -325,7 +221,7 @@ def test_sqlite_stores_large_integers_without_a_warning(stack):
 def test_narrower_time_types_get_a_warning(url, type, cell, effect):
     table = pd.DataFrame({"at": [pd.Timestamp(cell) if "-" in cell else cell]})
     database = Database(engine="server" if url else "duckdb", url=url, table="t")
-    [warning] = losses(Arguments(table, table), "", database, {"t": {"at": type}})
+    [warning] = losses(table, {"at": type}, database.dialect)
     assert effect in warning
 
 
@@ -354,29 +250,6 @@ def test_infinite_dates_and_uuids_name_their_column(stack):
     with Desk(stack, engine="duckdb").start("SELECT uuid() id", output="dataframe") as live:
         call(live, payload={})
         assert ['"id" is returned as text' in line.text for line in live.logs()] == [True]
-
-
-@pytest.mark.parametrize("url", ["", "postgresql://"])
-@pytest.mark.parametrize(
-    ("sql", "zones", "count"),
-    [
-        ("INSERT INTO t VALUES (:a)", ["Europe/Berlin"], 1),
-        ("INSERT INTO t VALUES (?)", ["Europe/Berlin"], 1),
-        ("UPDATE t SET a = :a", ["Europe/Berlin"], 1),
-        ("INSERT INTO t VALUES (:a::DATE)", ["Europe/Berlin"], 1),
-        ("INSERT INTO t VALUES (CAST(:a AS TEXT))", ["Europe/Berlin"], 1),
-        ("INSERT INTO t VALUES (date_trunc('day', :a))", ["Europe/Berlin"], 1),
-        ("INSERT INTO t VALUES (:a)", ["UTC"], 0),
-        ("INSERT INTO t SELECT a FROM payload", ["Europe/Berlin"], 0),
-        ("INSERT INTO t SELECT a FROM payload", ["Europe/Berlin", "UTC"], 1),
-    ],
-)
-def test_times_that_become_text_in_another_zone_get_a_warning(url, sql, zones, count):
-    table = pd.DataFrame([dict(zip("ab", map(FINE.tz_convert, zones), strict=False))])
-    database = Database(engine="server" if url else "duckdb", url=url)
-    warnings = {*losses(Arguments(table, table), sql, database, {"t": {"a": "VARCHAR"}})}
-    effect = "time zone" if count else "as text"
-    assert ['"a"' in text and effect in text for text in warnings] == [True]
 
 
 @pytest.mark.integration
@@ -408,12 +281,11 @@ def test_empty_columns_with_a_declared_type_get_no_warning(stack):
 @pytest.mark.integration
 @pytest.mark.parametrize("cast", [":t::date", "CAST(:t AS date)", "date(:t)"])
 @pytest.mark.parametrize("setup", ["", "SET TIME ZONE 'UTC'"])
-def test_postgresql_warns_that_it_takes_a_parameters_day_in_its_own_zone(stack, url, cast, setup):
+def test_postgresql_takes_a_parameters_day_in_its_own_zone(stack, url, cast, setup):
     desk = Desk(stack, engine="server", credentials={"url": url})
     live = desk.start(f"SELECT {cast} = (timestamptz '2026-10-27 10:30Z')::date a", setup=setup)
     values = {"t": pd.Timestamp("2026-10-28 00:30+14:00").to_pydatetime()}
     assert call(live, payload=values)["payload"] == [{"a": True}]
-    assert any("session's zone" in line.text for line in live.logs()) == (not setup)
 
 
 @pytest.mark.integration
@@ -433,10 +305,10 @@ def test_an_array_that_a_dataframe_changes_gets_a_warning(type, cell):
         return fetched.result(Database("server", url="postgresql://db/db", output=output))
 
     for rows in ([([cell],)], []):
-        (warning,) = result(rows, "dataframe").warnings
+        (warning,) = result(rows, "dataframe").type_warnings
         assert warning.startswith('Column "a" is returned as lists of')
     exact = result([([cell],)], "arrow")
-    assert (exact.rows["a"].to_pylist(), exact.warnings) == ([[cell]], [])
+    assert (exact.rows["a"].to_pylist(), exact.warnings, exact.type_warnings) == ([[cell]], [], [])
 
 
 NAIVE, ZONED = pd.Timestamp("2024-10-27 04:30"), pd.Timestamp("2024-10-27 04:30+01:00")
@@ -461,13 +333,6 @@ def sqlite_warnings(path, way, type, cells, count):
     return [line.text for line in run.logs() if line.level == "warn"]
 
 
-@pytest.mark.parametrize("way", WAYS)
-def test_the_first_time_of_a_date_column_conflicts_with_nothing(way, tmp_path):
-    [warning] = sqlite_warnings(tmp_path / "a.db", way, "DATE", [ZONED], 1)
-    assert "time of day" in warning
-
-
-@pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize(
     ("type", "cells", "count", "expected"),
     [
@@ -483,12 +348,11 @@ def test_the_first_time_of_a_date_column_conflicts_with_nothing(way, tmp_path):
         ("DATE", [NAIVE.date(), "2024-01-02"], 1, ""),
     ],
 )
-def test_sqlite_warns_of_mixed_time_formats(way, type, cells, count, expected, tmp_path):
-    warnings = sqlite_warnings(tmp_path / "a.db", way, type, cells, count)
+def test_an_append_warns_of_mixed_time_formats(type, cells, count, expected, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", "append", type, cells, count)
     assert [expected in text and '"v"' in text for text in warnings] == [True] * bool(expected)
 
 
-@pytest.mark.parametrize("way", WAYS[:2])
 @pytest.mark.parametrize(
     ("cells", "warns"),
     [
@@ -500,55 +364,14 @@ def test_sqlite_warns_of_mixed_time_formats(way, type, cells, count, expected, t
         (["2024-01-02", "unknown"], False),
     ],
 )
-def test_sqlite_warns_of_mixed_dates_in_a_text_column(way, cells, warns, tmp_path):
-    warnings = sqlite_warnings(tmp_path / "a.db", way, "TEXT", cells, 1)
+def test_an_append_warns_of_mixed_dates_in_a_text_column(cells, warns, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", "append", "TEXT", cells, 1)
     assert len(warnings) == warns + cells[-1].endswith("2024")  # a local date has its own
 
 
 def test_an_append_warns_of_times_in_a_date_column(tmp_path):
     [warning] = sqlite_warnings(tmp_path / "a.db", "append", "DATE", [NAIVE.date(), NAIVE], 1)
     assert '"v" is stored as DATE' in warning
-
-
-@pytest.mark.parametrize(
-    "sql",
-    [
-        "COPY t FROM '@.csv' (HEADER)",
-        "-- it's daily\nCOPY t (id, seen) FROM '@.parquet' (FORMAT parquet)",
-        "COPY t FROM '@.jsonl'",
-        "ALTER TABLE t RENAME seen TO x; INSERT INTO t BY NAME SELECT seen AS x FROM '@.csv'",
-        "INSERT INTO t FROM '@.parquet'",
-        "INSERT INTO t BY NAME SELECT * FROM read_json('@.jsonl')",
-        "INSERT INTO t (seen, id) SELECT seen, id FROM read_csv(:path, delim = ',')",
-        "INSERT INTO t WITH f AS (FROM '@.csv') SELECT * FROM f",
-    ],
-)
-@pytest.mark.parametrize(
-    ("type", "cell", "effect"),
-    [
-        ("DATE", "2024-03-03 08:15:00", "drops the time of day"),
-        ("TIMESTAMP", "2024-03-03 08:15:00+02:00", "drops the time zone"),
-        ("DATE", "2024-03-03 00:00:00", ""),
-        ("TIMESTAMP", "2024-03-03 08:15:00", ""),
-        ("TIMESTAMPTZ", "2024-03-03 08:15:00Z", ""),
-    ],
-)
-def test_files_that_sql_reads_are_checked(tmp_path, sql, type, cell, effect):
-    table, path = pd.DataFrame({"id": [1, 2], "seen": [None, cell]}), tmp_path / "Visits"
-    table.to_csv(f"{path}.csv", index=False)
-    table.to_json(f"{path}.jsonl", orient="records", lines=True)
-    times = pd.to_datetime(table["seen"]).dt.as_unit("us")  # pandas 2 gives nanoseconds
-    table.assign(seen=times).to_parquet(f"{path}.parquet")
-    flow = Flow()
-    flow.inject(payload={"path": f"{path}.csv"}, once=True).sql(
-        query=sql.replace("@", str(path)),
-        engine="duckdb",
-        setup=f"CREATE TABLE t (id INT, seen {type})",
-    )
-    with flow.run() as run:
-        assert run.wait(PATIENCE_S)
-        logs = [line.text for line in run.logs() if line.level != "info"]
-    assert ['"seen"' in x and effect in x for x in logs] == [True] * bool(effect), logs
 
 
 @pytest.mark.integration
@@ -597,17 +420,6 @@ def test_wider_result_types_are_logged(stack, url):
 
 
 @pytest.mark.integration
-def test_a_file_that_cannot_be_checked_gets_a_warning(stack, tmp_path):
-    (tmp_path / "v.csv").write_text("seen\n2024-03-03 08:15:00\n")
-    live = Desk(stack, engine="duckdb").start(
-        "CREATE TABLE v (seen DATE); SET VARIABLE f = 'v.csv'; "
-        "INSERT INTO v FROM read_csv(getvariable('f'))"
-    )
-    call(live, payload={})
-    assert "was not checked" in str([line.text for line in live.logs()])
-
-
-@pytest.mark.integration
 @pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
 def test_ordered_categories_get_a_warning(stack, engine):
     live = Desk(stack, engine=engine).start("SELECT * FROM payload")
@@ -635,18 +447,6 @@ def test_a_finer_unit_of_durations_is_logged(stack, engine):
 
 
 @pytest.mark.integration
-@pytest.mark.parametrize(("view", "count"), [("visits", 1), ("renamed", 1), ("dated", 0)])
-def test_a_file_behind_a_view_is_checked(stack, tmp_path, view, count):
-    (tmp_path / "v.csv").write_text("seen\n2024-03-03 08:15:00\n")
-    setup = """CREATE TABLE t (seen DATE); CREATE VIEW visits AS FROM 'v.csv';
-        CREATE VIEW renamed (x) AS FROM visits;
-        CREATE VIEW dated AS FROM visits SELECT seen::DATE"""
-    live = Desk(stack, engine="duckdb", setup=setup).start(f"INSERT INTO t FROM {view}")
-    assert "error" not in call(live, payload={})
-    assert ["drops the time of day" in x.text for x in live.logs()] == [True] * count
-
-
-@pytest.mark.integration
 def test_a_map_comes_back_from_postgresql(stack, url):
     maps = pa.array([[("a", 1)], [], None], pa.map_(pa.string(), pa.int64()))
     desk = Desk(stack, engine="server", credentials={"url": url})
@@ -654,42 +454,10 @@ def test_a_map_comes_back_from_postgresql(stack, url):
     assert to_arrow(frame)["m"].combine_chunks() == maps
 
 
-@pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("cell", ["13/04/2024", "2024-04-13"])
-def test_sqlite_warns_of_the_first_local_date_in_a_text_column(way, cell, tmp_path):
-    warnings = sqlite_warnings(tmp_path / "a.db", way, "TEXT", [cell], 1)
+def test_an_append_warns_of_the_first_local_date_in_a_text_column(cell, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", "append", "TEXT", [cell], 1)
     assert ["not in ISO format" in text for text in warnings] == [True] * ("/" in cell)
-
-
-@pytest.mark.parametrize("make", [pd.DataFrame, pl.DataFrame, pa.Table.from_pylist, list])
-@pytest.mark.parametrize("count", [0, 25_000])
-def test_a_local_date_in_a_text_column_is_found_in_any_row(make, count):
-    dates = ["20.03.2024", "4/14/24 9:30", "31-Jan-2024", "2024/03/04", "March 4, 2024"]
-    for cell in [*dates, "1.2.10", "10.11.12.13", "12-34-56", "2024-03-14 09:30"]:
-        table = make([{"v": "2024-03-14"}] * count + [{"v": cell}])
-        database = Database(engine="duckdb", table="t")
-        warnings = list(losses(Arguments(table, table), "", database, {"t": {"v": "VARCHAR"}}))
-        assert len(warnings) == (cell in dates), cell
-
-
-@pytest.mark.parametrize("way", WAYS[2:])
-@pytest.mark.parametrize(
-    ("type", "stored"),
-    [("DATETIME", 1704103200), ("DATE", 2460310.5), ("DATE", "31.01.2024"), ("TEXT", "1/31/2024")],
-)
-def test_an_insert_warns_of_iso_dates_beside_other_formats(way, type, stored, tmp_path):
-    [warning] = sqlite_warnings(tmp_path / "a.db", way, type, [stored, NAIVE.date()], 1)
-    assert "another date format" in warning
-
-
-@pytest.mark.parametrize(
-    ("item", "type", "cell", "effect"),
-    [("trim(v)", "TIME", "15:30:00+09:00", "UTC offset"), ("v", "VARCHAR", NAIVE, "as text")],
-)
-def test_an_insert_warns_of_times_in_other_columns(item, type, cell, effect):
-    table, sql = pd.DataFrame({"v": [cell]}), f"INSERT INTO t SELECT {item} FROM payload"
-    [warning] = losses(Arguments(table, table), sql, Database(engine="duckdb"), {"t": {"v": type}})
-    assert effect in warning
 
 
 @pytest.mark.integration
@@ -699,16 +467,6 @@ def test_duckdb_stores_hashes_and_wide_decimals(stack, tmp_path):
     desk = Desk(stack, engine="duckdb", file=str(tmp_path / "a.duckdb"))
     desk.rows("", pa.Table.from_pylist([row], schema), table="t")
     assert desk.rows("FROM t") == [row]
-
-
-@pytest.mark.parametrize("make", [pd.DataFrame, pl.DataFrame, pa.Table.from_pylist, list])
-@pytest.mark.parametrize(
-    ("type", "effect"), [("DATE[]", "time of day"), ("TIMESTAMP WITHOUT TIME ZONE[]", "time zone")]
-)
-def test_a_list_of_times_in_a_placeholder_is_checked(make, type, effect):
-    rows = make([{"v": [ZONED.to_pydatetime()]}, {"v": None}])
-    sql, database = "INSERT INTO t VALUES (:v)", Database(engine="duckdb")
-    assert effect in "".join(losses(Arguments(rows, rows), sql, database, {"t": {"v": type}}))
 
 
 @pytest.mark.integration
@@ -722,24 +480,6 @@ def test_a_numeric_column_without_a_scale_is_named(stack, url):
     assert 'depends on the values: "n".' in line.text
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize(
-    ("query", "type", "effect"),
-    [
-        ("SELECT DISTINCT ON (id, abs(id)) * FROM payload", "DATE", "time of day"),
-        ("SELECT ALL p.* FROM payload p", "DATE", "time of day"),
-        ("SELECT id, w FROM payload p(id, w)", "DATE", "time of day"),
-        ("TABLE payload", "DATE", "time of day"),
-        ("WITH x AS (SELECT id, v AS w FROM payload) FROM x", "TIMESTAMPTZ", "session's time zone"),
-    ],
-)
-def test_other_forms_of_a_query_are_checked(stack, query, type, effect):
-    desk = Desk(stack, engine="duckdb", setup=f"CREATE TABLE t (id INT, v {type})")
-    live = desk.start(f"INSERT INTO t {query}")
-    assert "error" not in call(live, payload=pd.DataFrame({"id": [1], "v": [NAIVE]}))
-    assert [effect in line.text for line in live.logs()] == [True]
-
-
 @pytest.mark.parametrize("way", WAYS)
 @pytest.mark.parametrize("gap", ["T", " "])
 def test_times_beside_plain_days_keep_their_separator(way, gap, tmp_path):
@@ -749,15 +489,8 @@ def test_times_beside_plain_days_keep_their_separator(way, gap, tmp_path):
         assert database.execute("SELECT max(v) FROM t").fetchone() == (f"2024-01-02{gap}10:00:00",)
 
 
-@pytest.mark.integration
-@pytest.mark.parametrize("engine", ["duckdb", "server"])
-@pytest.mark.parametrize(("old", "count"), [("31.01.2024", 1), ("2024-01-31", 0)])
-def test_iso_text_beside_stored_dates_of_another_format_warns(stack, url, engine, old, count):
-    setup = (
-        f"CREATE TABLE due_{count} (v TEXT, w TEXT); INSERT INTO due_{count} VALUES ('{old}', 'a')"
-    )
-    server = {"credentials": {"url": url}} if engine == "server" else {}
-    desk = Desk(stack, engine=engine, setup=setup, **server)
-    live = desk.start(f"INSERT INTO due_{count} VALUES (:v, :w)")
-    assert "error" not in call(live, payload={"v": "2024-02-01", "w": "2024-02-01"})
-    assert ["mixes them with ISO" in line.text for line in live.logs()] == [True] * count
+@pytest.mark.parametrize("count", [1, 20])
+@pytest.mark.parametrize(("cell", "expected"), [(LONG, [True]), (Decimal("19.90"), [])])
+def test_a_decimal_that_becomes_a_rounded_float_for_sqlite_warns(cell, expected, count, tmp_path):
+    warnings = sqlite_warnings(tmp_path / "a.db", WAYS[-1], "TEXT", [cell], count)
+    assert ["decimal parameter was rounded" in text for text in warnings] == expected

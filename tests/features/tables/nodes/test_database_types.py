@@ -95,7 +95,6 @@ def test_durations_in_sqlite_keep_their_meaning_or_warn():
     for options in (Options(keeps_types=True), Options(types={"w": "duration"})):
         assert read_table("a.sqlite", options).frame["w"].tolist() == spans
     assert "cannot add up" in outcome(source(w=spans), "b.sqlite")[1]
-    assert "7:45 as 7" in outcome(source(w=["7:45"]).sql("SELECT sum(w) FROM payload"))[1]
 
 
 def visits():
@@ -104,20 +103,11 @@ def visits():
 
 
 @pytest.mark.parametrize(
-    ("item", "warning"),
-    [
-        ("done > due", "as seconds"),
-        ("due > '12:00'", "as seconds"),
-        ("coalesce(done, due)", "as seconds"),
-        ("round(net * 0.5, 2)", "as floats"),
-        ("sum(net) <> 0", "as floats"),
-        ("done > time(due, 'unixepoch') AND done > '9:30'", ""),
-        ("due = 34200 AND net > 5", ""),
-    ],
+    "item", ["done > time(due, 'unixepoch') AND done > '9:30'", "due = 34200 AND net > 5"]
 )
-def test_sqlite_is_right_about_decimals_and_durations_or_warns(item, warning):
+def test_sqlite_gets_decimals_as_numbers_and_durations_as_seconds(item):
     result, log = outcome(visits().sql(f"SELECT {item} AS x FROM payload", output="dataframe"))
-    assert warning in log if warning else (result["x"].to_pylist(), log) == ([1], "")
+    assert (result["x"].to_pylist(), log) == ([1], "")
 
 
 @pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
@@ -132,10 +122,3 @@ def test_a_calculated_time_is_stored_as_a_time_of_day(engine):
     with stored(visits().add_column("due", "due * 3")).flow.run() as run:
         assert run.wait(60)
     assert "cannot hold 28:30:00" in run.logs()[-1].text
-
-
-def test_inserting_a_duration_into_a_time_column_of_sqlite_warns():
-    node = visits().sql("INSERT INTO t SELECT due FROM payload", setup="CREATE TABLE t (x TIME)")
-    with node.flow.run() as run:
-        assert run.wait(60)
-    assert "as seconds" in run.logs()[-1].text

@@ -344,13 +344,6 @@ def test_times_without_a_colon_are_reported(is_streamed, formula):
     assert "0830" in outcome(table.add_column("x", formula))[1]
 
 
-@pytest.mark.parametrize("clause", ["WHERE t < '12:00'", "ORDER BY t"])
-@pytest.mark.parametrize("time", ["8:30", "08:30"])
-def test_times_that_sql_orders_wrongly_are_reported(clause, time):
-    node = source(t=[time, "11:00"]).sql(f"SELECT t FROM payload {clause}", engine="duckdb")
-    assert ("12:00 before" in outcome(node)[1]) == (time == "8:30")
-
-
 @pytest.mark.parametrize(
     "times", [["8:30 AM", "2:15 PM"], ["12:30 PM", "01:00 PM"], ["9:00", "24:00"]]
 )

@@ -9,16 +9,15 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import hashlib
-import re
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import cached_property
 from typing import Any
 
-from vgd_kernel.features.sql.effects import effects_of
+from vgd_kernel.features.sql.effects import ANY_TABLE, Effects, created_kind, effects_of
 from vgd_kernel.features.sql.incoming import Bound, bind
 from vgd_kernel.features.sql.model import Arguments, Connection, Database, Result, SqlError
-from vgd_kernel.features.sql.statements import parse_script
+from vgd_kernel.features.sql.statements import parse_script, words_of
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.runtime.append_log import AppendLog, Write, warn_of_repeat
@@ -32,7 +31,6 @@ _WRITING_FUNCTIONS = {
 _SET_UP = "is_set_up"
 """In the node's state, which a retry restores if it resends only the failed messages."""
 
-_TEMPORARY = re.compile(r"(?i)\btemp(orary)?\s+table\b")
 _STARTS_EMPTY = 'The temporary tables of the node "{}" lack the rows of the earlier attempt.'
 
 _MARK = "changed"
@@ -59,7 +57,7 @@ class Attempts:
         self._is_lasting = self._log.is_job and is_stored and not database.read_only
         if self._is_lasting and ctx.state.get(_SET_UP):
             self.database = replace(database, is_resumed=True)
-        self._effects = effects_of(sql, self.database)
+        self._effects = Effects()  # only a job needs them, so they are found in `before`
         self._name = self._ctx.label
         self._has_begun = False
         self._reused, self._warned = set[str](), set[str]()
@@ -71,9 +69,10 @@ class Attempts:
         if not self._is_lasting:
             return ids
         if not self._has_begun:
+            self._effects = await asyncio.to_thread(effects_of, self._sql, self.database)
             self._effects.is_opaque |= await self._calls_writing_function(connection)
             self._has_begun = True
-            if self.database.is_resumed and _TEMPORARY.search(self.database.setup):
+            if self.database.is_resumed and self._has_temporary_table():
                 self.add_warnings([_STARTS_EMPTY.format(self._name)])
             for table in self._effects.deleted:
                 self._record(table, _MARK)
@@ -87,6 +86,11 @@ class Attempts:
             else:
                 self._record("", rows, ids[at])
         return ids
+
+    def _has_temporary_table(self) -> bool:
+        setup = parse_script(self.database.setup, dialect := self.database.dialect)
+        creators = (x for x in setup.statements if created_kind(x, dialect) == "temp")
+        return any("table" in words_of(each.text, dialect) for each in creators)
 
     async def digests(self, values: Sequence[Arguments]) -> list[str]:
         """Return a hash of what each message writes."""
@@ -112,7 +116,8 @@ class Attempts:
         if not (is_new and (effects.is_opaque or (effects.adds and not is_emptied))):
             return
         if not (ids and self._can_skip) or any(self._earlier.values()) or self._log.is_incomplete:
-            target = ", ".join(f'"{x}"' for x in sorted(effects.written)) or "a database"
+            tables = sorted(effects.written - {ANY_TABLE})
+            target = ", ".join(f'"{x}"' for x in tables) or "a database"
             effect = f"added the same rows or made the same change to {target}"
             warn_of_repeat(self._ctx, f'{effect} in the node "{self._name}"')
 
@@ -162,9 +167,12 @@ class Attempts:
 
     def _was_reset(self) -> bool:
         """Return whether its tables lost rows in any attempt, or were updated in this one."""
+        tables = self._effects.written
+        if ANY_TABLE in tables:  # a part without a colon names a table that lost rows
+            tables = {part for _, part in self._log.parts if part and ":" not in part}
         return any(
             (self._store, table) in self._log.parts or self._has("updated", table, by_other=True)
-            for table in self._effects.written
+            for table in (*tables, ANY_TABLE)
         )
 
     async def _calls_writing_function(self, connection: Connection) -> bool:
@@ -183,8 +191,8 @@ class Attempts:
     @cached_property
     def _can_skip(self) -> bool:
         """Return False if later nodes need its result or its deletions, or if it stores events."""
-        last = parse_script(self._sql, self.database.dialect).statements[-1:]
-        returns = any(x.may_only_read or re.search(r"(?i)\breturning\b", x.text) for x in last)
+        last = parse_script(self._sql, dialect := self.database.dialect).statements[-1:]
+        returns = any(x.may_only_read or "returning" in words_of(x.text, dialect) for x in last)
         if self._effects.deleted or (returns and not self.database.table):
             return False
         sources = (node.config for node in self._ctx.upstream().values() if not node.senders)

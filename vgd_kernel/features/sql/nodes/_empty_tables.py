@@ -11,13 +11,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from vgd_kernel.features.sql.column_use import column_candidates, selects_all, star_target
 from vgd_kernel.features.sql.model import NO_COLUMNS, Result, SqlError
-from vgd_kernel.features.sql.statements import (
-    column_candidates,
-    parse_script,
-    selects_all,
-    star_target,
-)
+from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.features.tables.empty_lists import is_blank, lacks_columns, named_table
 
 _PLACEHOLDER = "vgd_unknown_columns"

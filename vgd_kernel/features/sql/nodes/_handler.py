@@ -1,0 +1,271 @@
+"""Runs an sql node's transactions, and reports its status and warnings."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
+from functools import cache, partial
+from itertools import repeat
+from typing import TYPE_CHECKING, Any, Literal
+
+from vgd_kernel.features.ai.chat_models import model_client
+from vgd_kernel.features.documents.model import EmbeddingChoice
+from vgd_kernel.features.sql.incoming import is_table
+from vgd_kernel.features.sql.losses import losses
+from vgd_kernel.features.sql.model import Arguments, Database, Result, SqlError
+from vgd_kernel.features.sql.nodes._attempts import Attempts
+from vgd_kernel.features.sql.nodes._batches import Batches
+from vgd_kernel.features.sql.nodes._empty_tables import as_blank, has_unknown_columns
+from vgd_kernel.features.sql.nodes._input_tables import InputTables
+from vgd_kernel.features.sql.nodes._inputs import run_script, stored_types, typed_payload
+from vgd_kernel.features.sql.nodes._models import SqlModels
+from vgd_kernel.features.sql.nodes._opening import guarded, located, open_database
+from vgd_kernel.features.sql.nodes._startup import (
+    find_fault,
+    register_table,
+    register_writer,
+    warn_of_settings,
+)
+from vgd_kernel.features.sql.nodes._write_ids import WriteIds
+from vgd_kernel.features.tables.empty_lists import UNKNOWN_COLUMNS
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.message import SENDER
+from vgd_kernel.model.python.code_analysis import quoted_paths
+from vgd_kernel.model.runtime.circuits import Circuits
+from vgd_kernel.model.runtime.folders import folder_of
+from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.model.security.confinement import Policy, policy_of
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.sql.nodes.sql import Sql
+
+_LAST_PART = "Each part of the sequence replaces the table, so only the last remains. Join them."
+_COPY_SKIPPED = (
+    "Skipped a message whose ID was written before. It may be a copy from another branch that "
+    "merges before this node. To write every copy, wire each branch directly to this node."
+)
+_BY_VALUES = (
+    "Branches merge before this node, so Exactly once compares values too: a redelivered message "
+    "with other values, such as a new timestamp, is written again. Wire each branch directly here."
+)
+_LOCAL_TIME = (
+    'Column "{name}" has no time zone, so "{type}" takes it as this machine\'s local time, and may '
+    "shift it to UTC. To send its clock time, CAST it AS TEXT (in MariaDB, AS CHAR)."
+)
+_JSON_WRITERS = frozenset(
+    {"file", "http request", "http response", "json", "mqtt out", "websocket out", "yaml"}
+)
+
+
+class Handler:
+    """A running sql node. The first message opens its database."""
+
+    def __init__(self, node: Sql, ctx: Context) -> None:
+        self._node, self._ctx, self._sql = node, ctx, node.statements()
+        policy = policy_of(ctx, node.sandbox)
+        self._attempts = Attempts(ctx, _database_of(node, ctx, policy), self._sql)
+        database = self._database = self._attempts.database
+        ids = self._ids = WriteIds(ctx)
+        self._compares_values = node.exactly_once and ids.may_get_copies and ids.has_fork
+        if self._compares_values:
+            ctx.log(_BY_VALUES, level="warn")
+        register_table(database, ctx)
+
+        choice = ctx.shared(node.embeddings) if node.embeddings else EmbeddingChoice()
+        models = SqlModels(ctx.service, choice, self._complete)
+        self._connect = partial(open_database, policy=policy, service=ctx.service)
+        self._connection = self._connect(database, models.ask)
+        ctx.on_close(self._connection.close)
+
+        # a connection's thread inherits the directory, for files that a query names
+        paths = list(quoted_paths(f"{node.setup}\n{node.query}"))
+        folder = folder_of(ctx.service).for_code(paths)
+        warn_of_settings(database, ctx, folder.path, paths)
+        self._circuits = Circuits(ctx) if database.engine == "server" else None
+        self._transact = folder.wrap(self._run_with_status)
+        size = node.batch_size if node.transaction == "batch" else None
+        self._batches = Batches(ctx, self._transact, size, node.wait_s)
+        self._inputs = InputTables(ctx, names) if (names := node.table_names()) else None
+
+        self._has_failed = False
+        self._logged: set[str] = set()
+        self._shown_count = -1
+        self._schema: int | None = None
+        self._stored_types: Mapping[str, str] = {}
+        self._json_writer = cache(partial(_json_writer, ctx))
+        self._is_checked, self._in_order = asyncio.Event(), asyncio.Lock()
+        if database.engine == "server":  # it may come up later
+            self._is_checked.set()
+        else:
+            register_writer(database, ctx)
+            ctx.report_starting("checking its database")
+            ctx.spawn(folder.wrap(self._check)())
+
+    async def receive(self, msg: Message) -> Message | None:
+        if self._inputs is None:
+            return await self._answer(msg)
+        with self._inputs.adding(msg) as merged:
+            return await self._answer(merged) if merged else None
+
+    async def _answer(self, msg: Message) -> Message:
+        node = self._node
+        if not node.exactly_once:
+            msg.pop(SENDER, None)
+        if node.transaction == "message":
+            [result] = await self._transact([msg])
+        else:
+            result = await self._batches.join(msg)
+        if is_blank := has_unknown_columns(result.columns):
+            result = as_blank(result)
+        for text in (*result.type_warnings, *_local_times(result.rows, self._json_writer())):
+            self._log_once(text, "warn")
+        for text in result.notes:
+            self._log_once(text, "info")
+        is_load = not (result.columns or is_blank) and (node.table or is_table(msg.get("payload")))
+        if is_load and result.changed != self._shown_count:  # its output has no rows to count
+            self._shown_count = result.changed
+            rows = "row" if result.changed == 1 else "rows"
+            self._ctx.status("green", "dot", f"{result.changed:,} {rows} written")
+        msg["payload"] = result.rows
+        msg["sql"] = {"columns": result.columns, "count": result.count, "changed": result.changed}
+        if is_blank:
+            msg["sql"][UNKNOWN_COLUMNS] = True
+        if node.exactly_once:
+            msg["sql"]["repeat"] = result.is_repeat
+        return msg
+
+    async def _check(self) -> None:
+        try:
+            if cause := await find_fault(self._database, self._connect):
+                self._has_failed = True
+                self._ctx.status("red", "ring", "cannot open the database")
+                self._ctx.report_fault(cause)
+            else:
+                self._ctx.report_ready()
+        finally:
+            self._is_checked.set()
+
+    async def _run_with_status(self, msgs: Sequence[Message]) -> list[Result]:
+        if self._circuits is None:
+            results = await self._run(msgs)
+        else:
+            results = await self._run_on_server(msgs, self._circuits)
+        if self._has_failed:
+            self._has_failed = False
+            self._ctx.status()
+            if self._circuits is None:
+                self._ctx.report_ready()
+        return results
+
+    async def _run_on_server(self, msgs: Sequence[Message], circuits: Circuits) -> list[Result]:
+        with circuits.attempt(self._database.address) as attempt:
+            try:
+                return await self._run(msgs)
+            except SqlError as error:
+                attempt.is_alive = error.code != "sql-unreachable"
+                if not attempt.is_alive:
+                    self._has_failed = True
+                    self._ctx.status("red", "ring", "no connection")
+                raise
+
+    async def _run(self, msgs: Sequence[Message]) -> list[Result]:
+        sql, database, connection = self._sql, self._database, self._connection
+        values = []
+        async with self._in_order:
+            # in the lock, or a newcomer could pass those that are waking
+            await self._is_checked.wait()
+            for msg in msgs:
+                payload = await typed_payload(self._ctx, msg, sql, database, connection, self._warn)
+                values.append(Arguments(msg.get("params", payload), payload, bool(self._inputs)))
+            contents = await self._attempts.digests(values) if self._compares_values else repeat("")
+            ids = list(map(self._ids.next, msgs, contents)) if self._node.exactly_once else []
+            ids = await self._attempts.before(connection, values, ids)
+        results = await run_script(connection, database, sql, values, ids)
+        self._attempts.after(ids, results)
+        for result in results:
+            self._warn(*result.warnings)
+        if any(each.is_repeat for each in results) and self._ids.may_get_copies:
+            self._warn(_COPY_SKIPPED)
+        if database.if_exists == "replace" and any(map(_is_later_part, msgs)):
+            self._warn(_LAST_PART)
+        if database.table and any(each.changed for each in results):
+            self._warn(*await self._losses(values, results[-1].schema))
+        return results
+
+    async def _losses(self, values: Sequence[Arguments], schema: int) -> list[str]:
+        """Return the warnings about the values that *Write to table* has changed."""
+        database = self._database
+        if schema != self._schema or database.if_exists != "append":
+            self._schema = schema
+            with contextlib.suppress(VgdError):  # the rows are committed
+                tables = await stored_types(self._connection)
+                self._stored_types = tables.get(database.table.lower(), {})
+        types = self._stored_types
+        texts = (text for x in values for text in losses(x.payload, types, database.dialect))
+        is_one_row = len(values) == 1 and isinstance(values[0].payload, Mapping)
+        return list(texts) if is_one_row else await asyncio.to_thread(list[str], texts)
+
+    def _warn(self, *texts: str) -> None:
+        """Log warnings once, and add them to the job's run."""
+        for text in texts:
+            self._attempts.add_warnings([text])
+            self._log_once(text, "warn")
+
+    def _log_once(self, text: str, level: Literal["info", "warn"]) -> None:
+        if text not in self._logged:
+            self._logged.add(text)
+            self._ctx.log(text, level=level)
+
+    async def _complete(self, prompt: str) -> str:
+        ctx = self._ctx
+        client = model_client(ctx, self._node.model)
+        reply = await client.ask(ctx, [{"role": "user", "content": prompt}])
+        if reply.is_truncated:  # not an error: a low limit is a common way to get one word
+            ctx.status("yellow", "dot", "truncated answers")
+            ctx.log(
+                f"complete() returned an answer that was truncated: {reply.text[-80:]!r}. "
+                'Increase "Maximum output tokens" in the chat model.',
+                level="warn",
+            )
+        return reply.text
+
+
+def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
+    """Return the settings for this run, and request stable message IDs for *Exactly once*."""
+    database = guarded(node, located(node.database(), ctx.service), policy, ctx.service)
+    if not platform(ctx).has_time_limit:
+        database = database.without_default_limits()
+    if node.exactly_once:
+        if database.engine == "server" and database.dialect != "postgresql":
+            raise FlowError("Exactly once requires SQLite, DuckDB or a PostgreSQL server.")
+        if (deliveries := platform(ctx).deliveries) is not None:
+            deliveries.use_stable_ids()
+    return database
+
+
+def _json_writer(ctx: Context) -> str:
+    """Return the type of a later node that may write the result as JSON, or ""."""
+    reached = [ctx.id]
+    for sender in reached:
+        for id, config in platform(ctx).receivers(sender):
+            if (type := builtin_type(config)) in _JSON_WRITERS:
+                return type
+            if id not in reached and type != "sql":
+                reached.append(id)
+    return ""
+
+
+def _local_times(rows: Any, writer: str) -> Iterator[str]:
+    """Yield a warning for each timestamp column that JSON takes as local time, as Node-RED does."""
+    for name in rows[0] if writer and isinstance(rows, list) and rows else ():
+        first = next((row[name] for row in rows if row[name] is not None), None)
+        if isinstance(first, datetime) and first.tzinfo is None:
+            yield _LOCAL_TIME.format(name=name, type=writer)
+
+
+def _is_later_part(msg: Message) -> bool:
+    return isinstance(parts := msg.get("parts"), Mapping) and bool(parts.get("index"))
