@@ -193,7 +193,8 @@ def test_a_new_rule_gets_a_variable_where_outputs_are_unpacked(notebook):
     rules, wires = [hot, hot | {"v": "60"}, rest], [["json"], [], ["debug"]]
     book.draw(lambda c: c.set("switch", rules=rules, outputs=3, wires=wires))
     assert body(book) == (
-        "hot, switch, rest = flow.switch(msg.payload > 80, msg.payload > 60, otherwise=True)\n"
+        "hot, routed_messages, rest = flow.switch(\n"
+        "    msg.payload > 80,\n    msg.payload > 60,\n    otherwise=True,\n)\n"
         "hot.json()\nrest.debug()"
     )
 
@@ -431,8 +432,8 @@ def test_a_step_that_is_inserted_into_a_loop_s_wire_has_its_statements_together(
     book = notebook(HEAD + loop)
     book.draw(lambda c: c.splice(c.add("delay", "new"), "a", "debug"))
     assert body(book) == loop + (
-        'flow.unwire(flow["a"], flow["debug"])\ndelay = flow["a"].delay()\n'
-        'flow.connect(delay, flow["debug"])\n'
+        'flow.unwire(flow["a"], flow["debug"])\ndelayed_a = flow["a"].delay()\n'
+        'flow.connect(delayed_a, flow["debug"])\n'
     )
     book.draw(lambda c: c.delete("new"))
     assert body(book) == loop
@@ -876,9 +877,9 @@ def test_the_code_of_a_whole_flow_keeps_its_positions_apart():
         from vgd_kernel import Flow, msg
 
         flow = Flow("x")
-        switch = flow.inject().switch(msg.payload > 1, otherwise=True)
-        json = switch.json()
-        flow.gather(switch[1], json).debug()
+        routed_messages = flow.inject().switch(msg.payload > 1, otherwise=True)
+        converted_messages = routed_messages.json()
+        flow.gather(routed_messages[1], converted_messages).debug()
         flow""")
     assert [(e["x"], e["y"]) for e in entries if e["id"] == "inject"] == [(7, 8)]
 

@@ -158,9 +158,33 @@ def test_variables_are_named_after_the_data_and_hide_no_other_name(notebook):
         lambda canvas: canvas.add("report", "report", after="plot"),
         lambda canvas: canvas.connect("sort", "report"),
     )
+    assert "read-table-2" not in book.code
     variables = set(re.findall(r"^(\w+) = ", book.cells["c1"], re.MULTILINE))
     assert {"shops_2", "sorted_by_price"} <= variables, book.code
     assert variables <= {"flow", "orders", "shops_2", "sorted_by_price", "price_chart"}, book.code
+
+
+def test_a_file_that_is_dropped_on_a_join_needs_no_id(notebook):
+    book = notebook(f'{HEAD}flow.read_table("orders.csv").join_tables()')
+
+    def drop(canvas):
+        canvas.set("join-tables", right=canvas.add("read table", "shops", path="shops.csv"))
+        canvas.connect("shops", "join-tables")
+
+    book.draw(drop)
+    assert book.code.endswith(
+        'shops = flow.read_table("shops.csv")\nflow.read_table("orders.csv").join_tables(shops)'
+    )
+
+
+def test_variables_of_a_message_flow_are_named_after_the_messages(notebook):
+    book = notebook(f'{HEAD}flow.inject(topic="hall/temperature").delay().debug()')
+    book.draw(
+        lambda canvas: canvas.add("debug", after="delay"),
+        lambda canvas: canvas.add("debug", after="inject"),
+    )
+    variables = re.findall(r"^(\w+) = ", book.code, re.MULTILINE)
+    assert variables == ["flow", "temperature", "delayed_temperature"]
 
 
 def test_a_script_names_its_variables_after_the_data():

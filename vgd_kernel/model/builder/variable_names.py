@@ -19,7 +19,7 @@ def data_name(id: str, entries: Mapping[str, Fields], registry: Registry) -> str
         return ""
     if entry.get("name"):
         return str(entry["name"])
-    origins = _origins(id, entries, registry)
+    origins = origins_of(id, entries, registry)
     source = _source_name(origins, registry)
     if name := _declared_name(entry, source, registry):
         return name
@@ -47,7 +47,7 @@ def _declared_name(entry: Fields, source: str, registry: Registry) -> str:
     return ""
 
 
-def _origins(id: str, entries: Mapping[str, Fields], registry: Registry) -> list[Fields]:
+def origins_of(id: str, entries: Mapping[str, Fields], registry: Registry) -> list[Fields]:
     """Return the nodes on the way to a node's main input, the nearest first."""
     senders: dict[str, list[str]] = {}
     for sender, entry in entries.items():

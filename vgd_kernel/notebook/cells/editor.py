@@ -26,6 +26,7 @@ from vgd_kernel.notebook.cells.comparison import (
     settings,
     wires_in,
 )
+from vgd_kernel.notebook.cells.message_names import message_name
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, Statement, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.node_ref import NodeRef
@@ -258,7 +259,8 @@ class Editor:
             is_taken = other in replay.entries and (
                 replay.steps.index(replay.makers[other]) < replay.steps.index(maker)
             )
-            if is_taken and (id in self._stable_ids or other not in self.original.fresh):
+            # a new call takes no ID, but statements that change places may swap unused ones
+            if is_taken and (id in self._stable_ids or other not in self.replay.fresh):
                 yield self._set_argument(replay, other, "id", self._unique_id(replay, other))
                 return  # that may be enough for the others
             if id in self._stable_ids:
@@ -313,7 +315,9 @@ class Editor:
     def new_variable(self, id: str, besides: Collection[str] = (), *, stem: str = "") -> str:
         """Return a variable named after a node's data, which the notebook does not have."""
         if not stem:
-            stem = variable_stem(data_name(id, self.target, self.draft.registry) or self.label(id))
+            registry = self.draft.registry
+            words = data_name(id, self.target, registry) or message_name(id, self.target, registry)
+            stem = variable_stem(words or self.label(id))
         stored = {name for text in self.draft.texts.values() for s in text.stores for name in s}
 
         def is_free(name: str) -> bool:
