@@ -19,7 +19,7 @@ const LIMITS_BYTES = [
 
 /** Names of the modules in `panels.js`. They export only components, which no first view shows. */
 const DEFERRED =
-  /^(?!PalettePanel|DataPanel|MenuPanel|PackagesDialog)\w+(Panel|Pane|Dialog|Input)\.tsx$|^(NodeForm|FormStack|NotebookParameters|SendMessage|Comparison|ChangesComparison|OriginalForm)\.tsx$/;
+  /^(?!PalettePanel|DataPanel|MenuPanel|PackagesDialog)\w+(Panel|Pane|Dialog|Input)\.tsx$|^(NodeForm|FormStack|NotebookParameters|SendMessage|Comparison|ChangesComparison|OriginalForm|ColumnMenu)\.tsx$/;
 
 const sources = await readdir(SOURCE, { recursive: true });
 

@@ -13,7 +13,6 @@ from lab_driver import (
     picture,
     stand_still,
     use_tool,
-    write_code,
 )
 from playwright.sync_api import Locator, Page, expect
 from test_sources import drag_from_file_browser
@@ -68,7 +67,7 @@ def change_the_filter(tutorial: Tutorial) -> None:
     tutorial.says("change 40 to 70 and click **Done**", 'changed to `col("units") > 70`')
     code = tutorial.source(0)
     node(editor, "large orders").dblclick()
-    write_code(find("field-expression"), "units > 70")
+    find("field-rules.0.value").fill("70")
     find("form-done").click()
     assert tutorial.source(0) == code.replace('col("units") > 40', 'col("units") > 70') != code
 

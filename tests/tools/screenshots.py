@@ -34,7 +34,6 @@ from lab_driver import (
     stand_still,
     tidy,
     wait_for_kernel,
-    write_code,
     write_notebook,
 )
 from page_scripts import KEEP_WAITING
@@ -406,8 +405,8 @@ def record_animation(page: Page, lab: Lab) -> None:
     recording.hold(1200)
     recording.click(node(editor, "large orders"), count=2)
     expect(find("table-size")).to_contain_text("rows")
-    recording.click(find("field-expression").locator(".cm-content"))
-    write_code(find("field-expression"), "units > 70")
+    recording.click(find("field-rules.0.value"))
+    find("field-rules.0.value").fill("70")
     recording.click(find("form-done"))
     show_code()
     recording.click(editor.locator(".react-flow__edge").last, count=2)

@@ -4,12 +4,17 @@ import { createElement, type ComponentType, type ReactNode } from 'react';
 import type { Entry, JsonObject } from '../model/entry.js';
 import type { FlowSnapshot } from '../model/flow.js';
 import type { TableColumn } from '../model/nodeData.js';
-import type { Draft, FormPart } from './form/form.js';
+import type { Draft, FormPart, PartProps } from './form/form.js';
 import type { EditorState } from './state.js';
 
 export interface FormProps {
   readonly entry: Entry;
   readonly values: Draft;
+}
+
+export interface FormAdapterProps extends PartProps {
+  /** Renders the fields of the node's type. */
+  readonly Body: ComponentType<PartProps>;
 }
 
 export interface FormActionProps {
@@ -57,6 +62,11 @@ export interface Slots {
   readonly nodeFooters: ComponentType<{ readonly id: string }>[];
   /** Around a form, to provide a context to its fields and footers. */
   readonly formProviders: ComponentType<FormProps & { readonly children: ReactNode }>[];
+  /** In a flow that cells build, around the fields of a type, to change what they show or store. */
+  readonly formAdapters: {
+    readonly type: string;
+    readonly Adapter: ComponentType<FormAdapterProps>;
+  }[];
   /** Above the properties of a node. */
   readonly formActions: ComponentType<FormActionProps>[];
   /** Below the properties of a node. */
@@ -79,6 +89,7 @@ export const SLOTS: Slots = {
   paletteFooters: [],
   nodeFooters: [],
   formProviders: [],
+  formAdapters: [],
   formActions: [],
   formFooters: [],
   formParts: []

@@ -35,6 +35,8 @@ export interface CodeState {
 }
 
 export interface CodeLink {
+  /** Whether edits are written into the cells. */
+  readonly isActive: boolean;
   state(): CodeState;
   subscribe(listener: () => void): () => void;
   /**

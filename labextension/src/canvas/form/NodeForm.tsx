@@ -4,6 +4,7 @@ import { useEffect, useMemo, useRef, useState, type JSX, type ReactNode } from '
 import { isObject, sameJson, tabOf, type Entry, type Json } from '../../model/entry.js';
 import { secretsOwner, secretsSet, withSecrets } from '../../model/secrets.js';
 import { nodeLabel } from '../../model/labels.js';
+import { builtinType } from '../../model/palette.js';
 import { causesOf } from '../../model/problems.js';
 import type { Suggestion } from '../../model/suggestions.js';
 import { useEditor, useLive } from '../context.js';
@@ -17,7 +18,7 @@ import { TableStepHint } from './TableStepHint.js';
 import { useSharedFields } from './typedFields.js';
 import { firstFields, untouchedNodes } from './untouched.js';
 import { reasonOf } from '../../model/reason.js';
-import { renderSlot, SLOTS } from '../slots.js';
+import { renderSlot, SLOTS, type FormAdapterProps } from '../slots.js';
 
 interface NodeFormProps {
   readonly entry: Entry;
@@ -166,6 +167,9 @@ export function NodeForm(props: NodeFormProps): ReactNode {
     );
   if (hidden) return provide(null); // its draft is kept
   const shown = parts.find(item => item.id === part) ?? parts[0];
+  const adapter = SLOTS.formAdapters.find(({ type }) => type === builtinType(palette, entry.type));
+  const Adapter =
+    adapter && host.code?.isActive && shown?.id === 'properties' ? adapter.Adapter : AsStored;
   return provide(
     <form
       ref={form}
@@ -229,8 +233,9 @@ export function NodeForm(props: NodeFormProps): ReactNode {
                   })
                 : null}
 
-              <shown.Body
+              <Adapter
                 key={shown.id}
+                Body={shown.Body}
                 values={values}
                 findings={shown.check(values)}
                 onChange={change => {
@@ -258,6 +263,10 @@ export function NodeForm(props: NodeFormProps): ReactNode {
       ) : null}
     </form>
   );
+}
+
+function AsStored({ Body, ...props }: FormAdapterProps): JSX.Element {
+  return <Body {...props} />;
 }
 
 function Footer(props: {

@@ -66,7 +66,9 @@ function addStep(scope: Scope, step: Step, origin: TableOrigin, branches: boolea
     target && !branches
       ? { into: { source: source.id, port, target }, others, at }
       : { from: { node: source.id, port } };
-  const { fields, focus } = step;
+  const { expression, focus } = step;
+  const writesCode = scope.host.code?.isActive;
+  const fields = expression && writesCode ? { mode: 'expression', expression } : step.fields;
   actions.append(builtinName(palette, step.type), { ...wiring, fields, focus });
   if (!focus) ui.set({ editing: null, panel: ui.panel });
 }

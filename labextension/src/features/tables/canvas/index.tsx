@@ -1,22 +1,35 @@
 /** Registers the column-aware form controls of table nodes, and the preview of their result. */
 
 import { createContext, useContext, type JSX, type ReactNode } from 'react';
+import { useServices } from '../../../canvas/context.js';
 import type { CanvasFeature } from '../../../canvas/features.js';
-import { FieldHintsContext } from '../../../canvas/form/form.js';
+import { FieldHintsContext, type Draft } from '../../../canvas/form/form.js';
 import type { FormProps, SaveScope } from '../../../canvas/slots.js';
-import type { Entry } from '../../../model/entry.js';
+import { textOf, type Entry } from '../../../model/entry.js';
+import { builtinType } from '../../../model/palette.js';
+import { filterOf } from '../model/ruleFormulas.js';
 import { NO_PREVIEW } from '../model/tables.js';
 import { ColumnMenu } from './ColumnMenu.js';
 import type { TableExtras } from './extras.js';
+import { FilterInput } from './FilterInput.js';
 import { initialFields } from './initialFields.js';
+import { PlotInput } from './PlotInput.js';
 import { PreviewPane } from './PreviewPane.js';
 import { TableInput } from './TableInput.js';
 import { PreviewContext, usePreview, type PreviewState } from './usePreview.js';
 
 const PreviewingContext = createContext<PreviewState | null>(null);
 
+/** A preview lists the values of the columns that rules name, but not of those in a formula. */
+function withRules(values: Draft): Draft {
+  const filter = values['mode'] === 'expression' && filterOf(textOf(values['expression']));
+  return filter ? { ...values, rules: filter.rules } : values;
+}
+
 function PreviewProvider(props: FormProps & { readonly children: ReactNode }): JSX.Element {
-  const previewing = usePreview(props.entry, props.values);
+  const { palette } = useServices();
+  const isFilter = builtinType(palette, props.entry.type) === 'filter rows';
+  const previewing = usePreview(props.entry, isFilter ? withRules(props.values) : props.values);
   const preview = previewing?.preview ?? NO_PREVIEW;
   return (
     <PreviewingContext.Provider value={previewing}>
@@ -46,6 +59,10 @@ const feature: CanvasFeature = {
     initialFields: [initialFields],
     afterSave: [offerRename],
     formProviders: [PreviewProvider],
+    formAdapters: [
+      { type: 'filter rows', Adapter: FilterInput },
+      { type: 'plot', Adapter: PlotInput }
+    ],
     formFooters: [Preview]
   }
 };

@@ -2,11 +2,14 @@
 
 import type { JsonObject } from '../../../model/entry.js';
 import type { TableColumn } from '../../../model/nodeData.js';
+import { formulaOf } from './ruleFormulas.js';
 
 export interface Step {
   readonly label: string;
   readonly type: string;
   readonly fields: JsonObject;
+  /** The same step as a formula, which gives shorter code. */
+  readonly expression?: string | null;
   /** The path of a field that the user has to fill in. The form opens there. */
   readonly focus?: string;
 }
@@ -59,12 +62,16 @@ export function stepsFor(
 }
 
 function filters(column: TableColumn, values: readonly string[]): Step[] {
-  const step = (label: string, test: string, value = ''): Step => ({
-    label,
-    type: 'filter rows',
-    fields: { rules: [{ column: column.name, test, value, value2: '', values: [] }] },
-    focus: label.endsWith('…') ? 'rules.0.value' : ''
-  });
+  const step = (label: string, test: string, value = ''): Step => {
+    const rule = { column: column.name, test, value, value2: '', values: [] };
+    return {
+      label,
+      type: 'filter rows',
+      fields: { rules: [rule] },
+      expression: formulaOf(rule, typeOf(column)),
+      focus: label.endsWith('…') ? 'rules.0.value' : ''
+    };
+  };
   const tests = ['text', 'boolean'].includes(typeOf(column))
     ? [step('is…', '=='), step('contains…', 'contains')]
     : [step('is at least…', '>='), step('is at most…', '<='), step('is between…', 'between')];
