@@ -43,6 +43,7 @@ def test_wiring_decides_which_table_is_which(lab: Lab, page: Page) -> None:
     expect(editor.get_by_test_id("summary-far")).to_have_text("distance > 500")
     expect(editor.get_by_test_id("summary-group")).to_have_text("by carrier: mean arr_delay")
     expect(editor.get_by_test_id("summary-join")).to_have_text("on carrier, left")
+    assert editor.get_by_test_id("summary-group").evaluate("e => e.scrollWidth <= e.clientWidth")
     stand_still(page)
 
     def expect_table(label: str, input: str) -> None:
@@ -76,3 +77,15 @@ def test_wiring_decides_which_table_is_which(lab: Lab, page: Page) -> None:
     expect(editor.get_by_test_id("summary-join")).to_have_text("on carrier, inner")
     editor.get_by_test_id("form-cancel").click()
     expect(editor.get_by_test_id("summary-join")).to_have_text("on carrier, left")
+
+    # A wire that is dragged to the other port swaps the tables.
+    stand_still(page)
+    drag(page, output, editor.get_by_test_id("input-first-join"))
+    expect_table("airlines.csv", "first")
+    expect_table("group by carrier", "second")
+
+    # A palette item that is dropped on the second port replaces that table.
+    item = editor.get_by_test_id("palette").get_by_text("read table", exact=True).first
+    drag(page, item, editor.get_by_test_id("input-second-join"))
+    expect_table("read table", "second")
+    expect_table("airlines.csv", "first")

@@ -8,6 +8,7 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
+from vgd_kernel.model.convert.picture_layout import tidy_places
 from vgd_kernel.model.document.geometry import node_height, node_width, port_share
 from vgd_kernel.model.document.layout import FIRST_X, PICTURE_Y, STEP_X, STEP_Y, free_spot, place
 
@@ -34,12 +35,27 @@ def test_nodes_have_the_sizes_and_ports_that_the_canvas_draws() -> None:
     fixture = Path(__file__).parents[1] / "web" / "fixtures" / "geometry.json"
     geometry = json.loads(fixture.read_text("utf-8"))
     for case in geometry["widths"]:
-        assert node_width(case["label"], has_summary=case["hasSummary"]) == case["width"]
+        summary = case.get("summary", "")
+        width = node_width(case["label"], has_summary=case["hasSummary"], summary=summary)
+        assert width == case["width"]
     for case in geometry["heights"]:
         outputs, height = case["outputs"], case["height"]
         assert node_height(outputs) == height
         ports = [round(height * port_share(port, outputs)) for port in range(outputs)]
         assert ports == case["ports"]
+
+
+def test_a_picture_has_the_second_table_below_the_step_before_its_join() -> None:
+    senders = {"shops": [], "orders": [], "large": ["orders"], "join": ["large", "shops"]}
+    senders |= {"plot": ["join"], "report": ["join", "plot"]}
+    assert tidy_places(dict.fromkeys(senders, (100, 40)), senders) == {
+        "orders": (50, 20),
+        "large": (200, 20),
+        "shops": (200, 90),
+        "join": (350, 20),
+        "plot": (500, 160),
+        "report": (650, 20),
+    }
 
 
 def test_a_loop_is_placed_too() -> None:

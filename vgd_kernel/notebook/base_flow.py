@@ -721,7 +721,11 @@ class BaseFlow(FlowDocument):
     def svg(self) -> str:
         """Return the flow as an SVG image."""
         self.take_edits()
-        return draw(self, self.registry, overrides=self._overrides())
+        is_automatic = self._has_automatic_layout()
+        return draw(self, self.registry, overrides=self._overrides(), is_automatic=is_automatic)
+
+    def _has_automatic_layout(self) -> bool:
+        return self._session is not None and self._session.is_automatic
 
     def _overrides(self) -> Sequence[tuple[str, str]]:
         return self._tracker.overrides() if self._tracker is not None else ()

@@ -41,8 +41,10 @@ def saved_output(flow: Flow) -> dict[str, Any]:
             data["kept"] = summary
     if overrides := flow._overrides():
         data["overrides"] = [list(each) for each in overrides]
+    if is_automatic := flow._has_automatic_layout():
+        data["isAutomatic"] = True
     document = FlowDocument.adopt({entry["id"]: entry for entry in entries})
-    picture = draw(document, flow.registry, overrides=overrides)
+    picture = draw(document, flow.registry, overrides=overrides, is_automatic=is_automatic)
     return {FLOW_MIME: data, "image/svg+xml": picture, "text/plain": repr(flow)}
 
 

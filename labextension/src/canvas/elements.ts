@@ -9,7 +9,7 @@ import { ancestorsOf, isGroup, type SizeOf } from '../model/groups.js';
 import type { Size } from '../model/geometry.js';
 import { countInputs, countOutputs, type NodeType, type Palette } from '../model/palette.js';
 import { parsePort, portEntries, wiresInto } from '../model/ports.js';
-import { NO_FOOTER, PREVIEW, type FooterOf } from '../model/previewSpace.js';
+import { NO_FOOTER, previewSize, type FooterOf } from '../model/previewSpace.js';
 import { definitionOf } from '../model/subflows.js';
 import { wireId } from '../model/wires.js';
 import { nodeLines } from '../model/summaries.js';
@@ -91,9 +91,10 @@ export function sizeOf(entry: Entry, palette: Palette): Size {
       return { width: Number(entry['w']) || 0, height: Number(entry['h']) || 0 };
     case 'flow': {
       const type = palette.get(entry.type);
-      const label = nodeLabel(entry, type) + (definitionOf(entry) ? ENTER : '');
+      const { heading, summary } = nodeLines(entry, type);
+      const label = heading + (definitionOf(entry) ? ENTER : '');
       return {
-        width: nodeWidth(entry['l'] === false ? null : label, type?.hasSummary),
+        width: nodeWidth(entry['l'] === false ? null : label, type?.hasSummary, summary),
         height: nodeHeight(countOutputs(entry, type))
       };
     }
@@ -108,7 +109,7 @@ export function sizing(palette: Palette): SizeOf {
 export function footers(palette: Palette, live: LiveStore): FooterOf {
   return entry => {
     const draws = palette.get(entry.type)?.displays === true && entry['d'] !== true;
-    return draws || live.display(entry.id) ? PREVIEW : NO_FOOTER;
+    return draws || live.display(entry.id) ? previewSize(entry) : NO_FOOTER;
   };
 }
 

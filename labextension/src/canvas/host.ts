@@ -6,6 +6,7 @@
 import type { Json, JsonObject } from '../model/entry.js';
 import type { Presence } from '../model/presence.js';
 import type { History } from '../model/revisions/history.js';
+import type { LayoutOwner } from '../model/tidyStore.js';
 import type { CodeLink } from './code/link.js';
 import type { Extras } from './extras.js';
 
@@ -115,6 +116,8 @@ export interface Host {
   extras(): Promise<Extras>;
   /** The cells that build the flow. Absent where the host cannot write them. */
   readonly code?: CodeLink;
+  /** Stands for the cells in a saved view, which is laid out as its canvas was. */
+  readonly layout?: LayoutOwner;
   /** Absent where the canvas cannot be docked. */
   readonly docking?: Docking;
   /** The collaborators. Absent for a single-user flow. */

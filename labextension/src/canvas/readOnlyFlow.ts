@@ -13,14 +13,23 @@ export class ReadOnlyFlow implements FlowStore {
   readonly host: Host;
   private readonly snapshot: FlowSnapshot;
 
-  /** @param refusal The notice shown when the user tries to edit. */
+  /**
+   * @param refusal The notice shown when the user tries to edit.
+   * @param isAutomatic Whether the canvas lays out the flow.
+   */
   constructor(
     title: string,
     entries: readonly Entry[],
-    private readonly refusal = REFUSAL
+    private readonly refusal = REFUSAL,
+    isAutomatic = false
   ) {
     const locked = entries.map(lock);
-    this.host = readOnlyHost(title);
+    const layout = {
+      state: () => ({ isAutomatic }),
+      subscribe: this.subscribe,
+      keepPositions: () => undefined
+    };
+    this.host = { ...readOnlyHost(title), ...(isAutomatic && { layout }) };
     this.snapshot = {
       entries: locked,
       byId: new Map(locked.map(entry => [entry.id, entry])),

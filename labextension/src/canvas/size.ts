@@ -12,11 +12,16 @@ const STEP = 20;
 const MIN_HEIGHT = 40;
 const MIN_WIDTH = 100;
 const MIN_SUMMARY_WIDTH = 160;
+/** A wider node would touch its neighbors at the positions that code gives. */
+const MAX_SUMMARY_WIDTH = 200;
+/** The font size of a second line, relative to that of a label. */
+const SUMMARY_SCALE = 11 / 13;
 /** A label that needs more room is cut. */
 export const MAX_WIDTH = 240;
 
 /** Icon, paddings and border beside the label. */
 const BESIDE_LABEL = 58;
+const BESIDE_SUMMARY = 46;
 const PORT_STEP = 16;
 const HANDLE = 10;
 const BORDER = 1;
@@ -78,11 +83,16 @@ export const JUNCTION_PORTS: NodeHandle[] = [
 ];
 
 /** Null: the label is not shown. */
-export function nodeWidth(label: string | null, hasSummary = false): number {
+export function nodeWidth(label: string | null, hasSummary = false, summary = ''): number {
   if (label === null) return MIN_HEIGHT;
   const needed = widths.get(label) ?? stepped(textWidth(label) + BESIDE_LABEL);
   widths.set(label, needed);
-  return Math.min(MAX_WIDTH, Math.max(hasSummary ? MIN_SUMMARY_WIDTH : MIN_WIDTH, needed));
+  return Math.min(MAX_WIDTH, Math.max(hasSummary ? summaryWidth(summary) : MIN_WIDTH, needed));
+}
+
+function summaryWidth(summary: string): number {
+  const needed = stepped(textWidth(summary) * SUMMARY_SCALE + BESIDE_SUMMARY);
+  return Math.min(MAX_SUMMARY_WIDTH, Math.max(MIN_SUMMARY_WIDTH, needed));
 }
 
 function textWidth(text: string): number {

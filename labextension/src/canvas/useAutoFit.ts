@@ -19,7 +19,7 @@ export function useAutoFit(stage: RefObject<HTMLElement>, graph: Graph, tab: str
   const { actions, host, live, scope } = useEditor();
   const { view } = actions;
   const count = graph.nodes.length;
-  const isAutomatic = useCode(host.code, state => state.isAutomatic);
+  const isAutomatic = useCode(host.code, state => state.isAutomatic) || host.layout !== undefined;
   const places = isAutomatic
     ? graph.nodes.map(({ data: { entry } }) => [entry['x'], entry['y']])
     : [];

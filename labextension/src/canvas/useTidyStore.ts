@@ -33,12 +33,12 @@ interface Parts {
 
 /** Returns the store as this canvas shows it. Without cells, nodes stay where they are stored. */
 export function useTidyStore({ store, host, palette, live }: Parts): FlowStore {
-  const { code } = host;
+  const owner = host.code ?? host.layout;
   const tidy = useMemo(() => {
     const measures = { sizeOf: sizing(palette), footerOf: footers(palette, live), room: Infinity };
-    return code && new TidyStore(store, code, measures);
+    return owner && new TidyStore(store, owner, measures);
     // oxlint-disable-next-line react-hooks/exhaustive-deps -- the effect updates the measures
-  }, [store, code]);
+  }, [store, owner]);
   useLayoutEffect(() => {
     const measure = (): void => {
       tidy?.measure({ sizeOf: sizing(palette), footerOf: footers(palette, live) });

@@ -10,7 +10,7 @@ import type { Point, Size } from '../model/geometry.js';
 import { isPlaced, tabOf, type Entry } from '../model/entry.js';
 import { boxOf, type Box } from '../model/groups.js';
 import type { NodeType } from '../model/palette.js';
-import { downTo, NO_FOOTER, PREVIEW, withFooter } from '../model/previewSpace.js';
+import { downTo, NO_FOOTER, PREVIEW, previewSize, withFooter } from '../model/previewSpace.js';
 import { nodeWidth } from './size.js';
 import { beside, endOfRow, isAfter, wrapped } from '../model/rowPlacement.js';
 import { footers, shownEntries, sizing, type CanvasNode, type Wire } from './elements.js';
@@ -387,7 +387,8 @@ export class View {
     const corners = entries.map(entry => {
       const { x, y, w, h } = above.get(entry.id) ?? boxOf(entry, sizing(palette));
       const hasPicture = live.display(entry.id) && !above.has(entry.id);
-      const below = hasPicture ? PREVIEW : live.metrics(entry.id) ? LINE : NO_FOOTER;
+      const line = live.metrics(entry.id) ? LINE : NO_FOOTER;
+      const below = hasPicture ? previewSize(entry) : line;
       return { x, y, right: x + Math.max(w, below.width), bottom: y + h + below.height };
     });
     const min = (key: 'x' | 'y'): number => Math.min(...corners.map(corner => corner[key]));

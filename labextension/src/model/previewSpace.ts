@@ -3,6 +3,7 @@
 import type { Entry } from './entry.js';
 import type { Box } from './groups.js';
 import type { Size } from './geometry.js';
+import { withoutPrefix } from './palette.js';
 
 /** Returns the size of the footer below an entry, from its left edge. */
 export type FooterOf = (entry: Entry) => Size;
@@ -11,6 +12,13 @@ export const NO_FOOTER: Size = { width: 0, height: 0 };
 
 /** The size of a preview, including the status and metrics lines above it. */
 export const PREVIEW: Size = { width: 220, height: 160 };
+
+/** A report displays only the button that opens it. */
+const REPORT_BUTTON: Size = { width: 160, height: 60 };
+
+export function previewSize({ type }: Entry): Size {
+  return withoutPrefix(type) === 'report' ? REPORT_BUTTON : PREVIEW;
+}
 
 const STEP = 50;
 

@@ -32,8 +32,8 @@ export interface Measures {
   readonly room: number;
 }
 
-/** The user places these among the nodes. See `vgd_kernel/notebook/cells/layout.py`. */
-const PLACED_TYPES: ReadonlySet<string> = new Set(['group', 'comment', 'subflow']);
+/** Frames and ports have positions of their own. See `vgd_kernel/notebook/cells/layout.py`. */
+const PLACED_TYPES: ReadonlySet<string> = new Set(['group', 'subflow']);
 
 const NO_ROUTES: ReadonlyMap<string, WireRoute> = new Map();
 

@@ -10,6 +10,7 @@ import pytest
 from drawing import end_kernel
 from pycrdt import Doc
 
+from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import FlowError
@@ -18,7 +19,9 @@ from vgd_kernel.notebook import base_flow
 from vgd_kernel.notebook.cells import page, session
 from vgd_kernel.notebook.drawn import notebook, store
 from vgd_kernel.notebook.drawn.notebook import Cell, Notebook
+from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.node_values import cell_code
+from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.ysync import read_entries, roots, write_entries
 
 FLOW = """from vgd_kernel import Flow
@@ -319,7 +322,7 @@ def test_an_automatic_layout_stores_nothing_and_a_new_kernel_gives_the_same_flow
 
     view = View(lab, flow)
     view.finish(edit(view, add_input, is_automatic=True))
-    assert (lab.layouts, flow._session._is_automatic, inputs_of_all(flow)) == ({}, True, order)
+    assert (lab.layouts, flow._session.is_automatic, inputs_of_all(flow)) == ({}, True, order)
     assert ("order=" in lab.sources["c"]) == (order[0] == "new")
     lab.restart()
     fresh = lab.run(lab.sources["c"])
@@ -332,12 +335,12 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
     assert [("pin" in row, "x" in row) for row in lab.layouts["a"]["nodes"]] == [(True, False)]
     lab.restart()
     flow = lab.run(FLOW)
-    assert (pins_of(flow.entry("change")), flow._session._is_automatic) == (PIN, True)
+    assert (pins_of(flow.entry("change")), flow._session.is_automatic) == (PIN, True)
     view, before = View(lab, flow), places(flow)
     view.set("out", y=500)
-    assert not flow._session._is_automatic
+    assert not flow._session.is_automatic
     view.finish(view.plan(view.change("out", y=60), is_automatic=True))
-    assert (places(flow), flow._session._is_automatic) == (before, True)
+    assert (places(flow), flow._session.is_automatic) == (before, True)
     assert all("x" not in row for row in lab.layouts["a"]["nodes"])
 
 
@@ -347,6 +350,7 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
         ('flow.read_table("a.csv").plot(x="a", y="b")', True),
         ('flow.add("inject") >> flow.add("debug")', True),
         ("flow.after(flow.inject(), flow.inject()).debug()", True),
+        ('flow.inject(); flow.comment(name="Read me")', True),
         ("flow.inject(at=(5, 5))", False),
         ('flow.add("inject", y=5)', False),
         ("flow.inject().move(5, 5)", False),
@@ -356,7 +360,11 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
 )
 def test_nodes_that_the_code_or_a_file_places_are_not_laid_out(lab, tmp_path, code, is_automatic):
     lab.names["path"] = tmp_path / "a.flow.json"
-    assert lab.run(FLOW + code)._session._is_automatic == is_automatic
+    flow = lab.run(FLOW + code)
+    assert flow._session.is_automatic == is_automatic
+    output = saved_output(flow)
+    assert output[FLOW_MIME].get("isAutomatic", False) == is_automatic
+    assert (output["image/svg+xml"] != draw(flow, flow.registry)) == is_automatic
 
 
 def test_arranging_on_the_canvas_keeps_a_written_order(lab):

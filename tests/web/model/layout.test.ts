@@ -185,6 +185,17 @@ describe('the automatic layout', () => {
     expect(y('group')).toBeLessThan(y('airlines'));
   });
 
+  it('goes on after a note is added, and keeps the note clear of the nodes', () => {
+    const { state, store } = tidy(REPORT);
+    const before = placesOf(store);
+    store.change(writer => {
+      writer.add({ ...node('note', 'comment', 70), wires: [] });
+    });
+    expect(state.isAutomatic).toBe(true);
+    expect(placesOf(store)).toMatchObject(before);
+    expect(faultsOf(store)).toMatchObject({ overlaps: 0, covered: 0 });
+  });
+
   it('places the nodes of a loop', () => {
     const loop = [node('a', 'delay', 0, 'b'), node('b', 'delay', 0, 'a', 'b')];
     expect(faultsOf(tidy(loop).store).overlaps).toBe(0);
@@ -209,8 +220,8 @@ describe('the automatic layout', () => {
 });
 
 it('nodes have the sizes and ports that Python draws', () => {
-  for (const { label, hasSummary, width } of geometry.widths) {
-    expect(nodeWidth(label, hasSummary), String(label)).toBe(width);
+  for (const { label, hasSummary, summary, width } of geometry.widths) {
+    expect(nodeWidth(label, hasSummary, summary), String(label)).toBe(width);
   }
   for (const { outputs, height, ports } of geometry.heights) {
     expect(nodeHeight(outputs)).toBe(height);

@@ -9,9 +9,10 @@ from typing import Any
 
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.catalog.summaries import node_lines
+from vgd_kernel.model.convert.picture_layout import tidy_places
 from vgd_kernel.model.document import geometry
 from vgd_kernel.model.document.layout import place
-from vgd_kernel.model.document.wiring import is_structural, wires_of
+from vgd_kernel.model.document.wiring import in_input_order, is_structural, wires_of
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
@@ -21,8 +22,6 @@ OVERRIDES_HEADING = "Canvas changes override the code. To copy them, use print(f
 
 _MARGIN = 24
 _ICON = 46
-_SUMMARY_SCALE = 11 / 13
-"""The font size of a second line, relative to that of a label."""
 
 _UNKNOWN = "#f5f5f5"
 _CHANGED = "#b45309"
@@ -126,12 +125,14 @@ def draw(
     *,
     tab: str = "",
     overrides: Sequence[tuple[str, str]] = (),
+    is_automatic: bool = False,
 ) -> str:
     """Return an SVG of one tab, or by default of all tabs, one below the other.
 
     Args:
         registry: Provides colors and ports. Unknown types are drawn dashed.
         overrides: Node IDs to mark, each with a line for the list of canvas changes below the flow.
+        is_automatic: Lay out the nodes, as the canvas does until the user moves one.
 
     Returns:
         A complete ``<svg>`` element with a white background, at least 160 by 60 pixels.
@@ -145,6 +146,8 @@ def draw(
         boxes = [replace(box, is_changed=True) if box.id in changed else box for box in boxes]
         if not boxes:
             continue
+        if is_automatic:
+            boxes = _laid_out(document, boxes)
         titles = [str(e.get("label", "")) for e in document if e["id"] == current]
         title = titles[0] if titles and len(tabs) > 1 else ""
         body, width, height = _draw_tab(document, boxes, title)
@@ -188,11 +191,27 @@ def _boxes(document: FlowDocument, registry: Registry, tab: str) -> list[_Box]:
         cls = registry.get(entry["type"])
         if cls is not None and cls.spec.has_summary:
             label, summary = node_lines(without_secrets(entry, registry), cls, box.label)
-            box = replace(box, label=label, summary=summary)
+            width = geometry.node_width(label, has_summary=True, summary=summary)
+            box = replace(box, label=label, summary=summary, width=width)
         if cls is not None and (second := _second_sender(entry, cls, drawn)) is not None:
             box = replace(box, inputs=2, second_sender=second)
         boxes.append(box)
     return boxes
+
+
+def _laid_out(document: FlowDocument, boxes: list[_Box]) -> list[_Box]:
+    entries = document.by_id()
+    senders: dict[str, list[str]] = {box.id: [] for box in boxes}
+    for box in boxes:
+        for target in senders.keys() & {id for _, id in wires_of(entries[box.id])}:
+            senders[target].append(box.id)
+    for box in boxes:
+        inputs = in_input_order(senders[box.id], entries, entries[box.id].get("order"))
+        senders[box.id] = sorted(inputs, key=box.input_from)
+    places = tidy_places({box.id: (box.width, box.height) for box in boxes}, senders)
+    if not places:
+        return boxes
+    return [replace(box, x=places[box.id][0], y=places[box.id][1]) for box in boxes]
 
 
 def _second_sender(
@@ -225,7 +244,7 @@ def _box(entry: Mapping[str, Any], centre: tuple[float, float], registry: Regist
     outputs = cls.spec.count_outputs(entry) if cls else wired
     label = node_label(entry, cls)
     small = entry["type"] == "junction"
-    width = geometry.node_width(label, has_summary=cls is not None and cls.spec.has_summary)
+    width = geometry.node_width(label)
     height = geometry.node_height(outputs)
     if small:
         width = height = geometry.JUNCTION_SIZE
@@ -329,7 +348,7 @@ def _node(box: _Box) -> str:
         f'text-anchor="middle">{_text(label)}</text>',
     ]
     if box.summary:
-        summary = geometry.shortened(box.summary, (box.width + _ICON) / _SUMMARY_SCALE)
+        summary = geometry.shortened(box.summary, (box.width + _ICON) / geometry.SUMMARY_SCALE)
         parts.append(
             f'<text x="{_number(box.x)}" y="{_number(box.y + 12)}" font-size="11" fill="#222" '
             f'text-anchor="middle">{_text(summary)}</text>'

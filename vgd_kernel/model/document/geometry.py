@@ -14,21 +14,33 @@ MIN_HEIGHT = 40
 MAX_WIDTH = 240
 JUNCTION_SIZE = 20
 
+SUMMARY_SCALE = 11 / 13
+"""The font size of a second line, relative to that of a label."""
+
 _STEP = 20
 _MIN_WIDTH = 100
 _MIN_SUMMARY_WIDTH = 160
+_MAX_SUMMARY_WIDTH = 200
+"""A wider node would touch its neighbors at the positions that code gives."""
+
 _BESIDE_LABEL = 58
+_BESIDE_SUMMARY = 46
 _PORT_STEP = 16
 _FIRST_FULL_WIDTH = 0x2E80
 """East Asian scripts and emoji begin at this code point."""
 
 
-def node_width(label: str | None, *, has_summary: bool = False) -> int:
+def node_width(label: str | None, *, has_summary: bool = False, summary: str = "") -> int:
     """Return the width of a node. ``None`` is a hidden label."""
     if label is None:
         return MIN_HEIGHT
-    least = _MIN_SUMMARY_WIDTH if has_summary else _MIN_WIDTH
+    least = _summary_width(summary) if has_summary else _MIN_WIDTH
     return min(MAX_WIDTH, max(least, _stepped(_text_width(label) + _BESIDE_LABEL)))
+
+
+def _summary_width(summary: str) -> int:
+    needed = _stepped(_text_width(summary) * SUMMARY_SCALE + _BESIDE_SUMMARY)
+    return min(_MAX_SUMMARY_WIDTH, max(_MIN_SUMMARY_WIDTH, needed))
 
 
 def node_height(outputs: int) -> int:

@@ -30,8 +30,8 @@ if TYPE_CHECKING:
 
 FORMAT = 1
 
-_PLACED_TYPES = frozenset({"group", "comment", "subflow"})
-"""The user places these among the nodes, so a flow that has one is not laid out automatically."""
+_PLACED_TYPES = frozenset({"group", "subflow"})
+"""Frames and ports have positions of their own, so such a flow is not laid out automatically."""
 
 
 Appearance = dict[str, Any]

@@ -142,7 +142,7 @@ class CellSession:
         return self._sources
 
     @property
-    def _is_automatic(self) -> bool:
+    def is_automatic(self) -> bool:
         """Whether a canvas lays out the flow by itself, because nobody has placed a node."""
         calls = (call for each in self._program.executions for call in each.calls)
         return self.is_active and self._layout.is_automatic(calls)
@@ -200,7 +200,7 @@ class CellSession:
                 flow.replace(before.values())
                 raise
             # an edit that moves and adds nothing, such as a changed field, leaves the layout alone
-            is_automatic = self._is_automatic and _places(plan.entries) == _places(before.values())
+            is_automatic = self.is_automatic and _places(plan.entries) == _places(before.values())
             program.commit(plan)
             flow.replace(plan.entries)
             if plan.cells:
@@ -386,7 +386,7 @@ class CellSession:
         before = self._flow.by_id()
         if (entries := self._program.restore(texts)) is not None:
             self._sources = texts
-            entries, is_automatic = self._layout.apply_to(entries, before), self._is_automatic
+            entries, is_automatic = self._layout.apply_to(entries, before), self.is_automatic
             with self._program.unrecorded():
                 self._flow.replace(self._program.as_placed(entries) if is_automatic else entries)
             self._committed(before, {}, is_automatic=is_automatic)
@@ -443,7 +443,7 @@ class CellSession:
             "session": self._page.session,
             "widget": self._flow.canvas.widget.own_id,
             "isActive": self.is_active,
-            "isAutomatic": self._is_automatic,
+            "isAutomatic": self.is_automatic,
             "key": self._key,
             "owner": {"flow": self._flow.name, "cell": self._cell.id},
             "cells": [(id, cells[id]) for id in self._sources if id in cells],

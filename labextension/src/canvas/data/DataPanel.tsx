@@ -288,13 +288,15 @@ function NodeTools({ entry, canPin }: { entry: Entry; canPin: boolean }): JSX.El
       {host.capabilities.parts ? (
         <button
           type="button"
-          className="vgd-button"
+          className="vgd-button vgd-data-run"
+          aria-label="Run this node"
+          title="Run this node"
           data-testid="data-run"
           onClick={() => {
             ui.set({ sendTarget: { node: entry.id, part: 'this' } });
           }}
         >
-          <Icon name="run" size={11} /> Run this node
+          <Icon name="run" size={11} /> <span>Run this node</span>
         </button>
       ) : null}
     </>

@@ -83,8 +83,8 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 
   showFlow(saved: SavedFlow): void {
     this.saved = saved;
-    const { title, entries, overrides, widget } = saved;
-    this.still = entries && savedView(title, entries, overrides);
+    const { entries, overrides, widget } = saved;
+    this.still = entries && savedView(saved, entries, overrides);
     this.connection?.look(widget);
     this.draw();
   }
@@ -112,7 +112,7 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
         if (lost) {
           const { entries } = lost.session.doc.getSnapshot();
           const overrides = lost.session.live.kept()?.overrides ?? [];
-          this.still = savedView(this.saved?.title ?? '', entries, overrides);
+          this.still = savedView(this.saved, entries, overrides);
         }
         this.draw();
       },
@@ -241,11 +241,11 @@ export class FlowOutput extends Widget implements IRenderMime.IRenderer {
 }
 
 function savedView(
-  title: string,
+  saved: SavedFlow | null,
   entries: readonly Entry[],
   overrides: readonly Override[]
 ): ReadOnlyFlow {
-  const flow = new ReadOnlyFlow(title, entries);
+  const flow = new ReadOnlyFlow(saved?.title ?? '', entries, undefined, saved?.isAutomatic);
   const noActions = { edits: 0, key: '', missing: '', choices: null, needsRun: false };
   flow.live.take({ kind: 'kept', ...noActions, overrides });
   return flow;

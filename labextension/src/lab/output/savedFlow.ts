@@ -19,6 +19,8 @@ export interface SavedFlow {
   readonly entries: readonly Entry[] | null;
   readonly reason: string;
   readonly overrides: readonly Override[];
+  /** Whether the canvas lays out the flow, because nobody has placed a node. */
+  readonly isAutomatic: boolean;
   /** The image's data URL, or empty. */
   readonly picture: string;
   /** The widget id of the flow in its kernel; empty if the notebook ran headless. */
@@ -35,6 +37,7 @@ export function readSaved(data: Readonly<Record<string, unknown>>): SavedFlow {
     height: height > 0 ? height : HEIGHT_PX,
     ...entriesOf(fields),
     overrides: parseOverrides(fields['overrides']),
+    isAutomatic: fields['isAutomatic'] === true,
     picture: svg ? pictureOf(svg) : '',
     widget: widgetOf(data)
   };
@@ -48,7 +51,7 @@ export function widgetOf(data: Readonly<Record<string, unknown>>): string {
 /** Stands for the flow of a cell that has no output yet. */
 export function notShownYet(title: string): SavedFlow {
   const empty = { entries: null, reason: '', overrides: [], picture: '', widget: '' };
-  return { title, height: HEIGHT_PX, ...empty };
+  return { title, height: HEIGHT_PX, isAutomatic: false, ...empty };
 }
 
 /** Returns a data URL. In an `<img>`, an SVG from an untrusted notebook cannot run scripts. */
