@@ -286,6 +286,16 @@ def begin_cell(page: Page, index: int) -> None:
     expect(cell).to_have_attribute("data-begun", "true")  # its number of before is gone
 
 
+def begin_run_all(page: Page) -> None:
+    """Choose *Restart Kernel and Run All Cells*, and wait until the first cell has begun."""
+    first = code_cell(page, 0)
+    first.evaluate(SETTLE)
+    first.evaluate(WATCH_PROMPT)
+    choose(page, "Kernel", "Restart Kernel and Run All Cells…")
+    page.locator(".jp-Dialog .jp-mod-accept").click()
+    expect(first).to_have_attribute("data-begun", "true")
+
+
 def run_cell(page: Page, index: int) -> None:
     """Run one cell and wait until it has ended."""
     begin_cell(page, index)

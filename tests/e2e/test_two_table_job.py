@@ -1,15 +1,39 @@
 """Builds a daily report from two files with the mouse, and counts the actions."""
 
+from pathlib import Path
+
 import pytest
-from lab_driver import Lab, code_cell, open_lab, stand_still, tidy
+from lab_driver import (
+    Lab,
+    begin_run_all,
+    code_cell,
+    open_lab,
+    picture,
+    set_theme,
+    stand_still,
+    tidy,
+    wait_for_cell,
+)
 from playwright.sync_api import Page, expect
+from test_guided_report import BARS, is_inside
 from test_sources import drag_from_file_browser, listed
 from test_table_report import User
+from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
 TRIPS = "carrier,status,delay\nAA,flown,4\nAA,flown,6\nUA,flown,3\nUA,canceled,90\nAA,canceled,70\n"
-CARRIERS = "carrier,name\nAA,American\nUA,United\n"
+CARRIERS = "carrier,name\nAA,Zephyr\nUA,Alpine\n"
+DELAYS = [["UA", 3], ["AA", 10]]
+"""Of the flown trips, in the order of the carriers' names."""
+
+
+def bars_in(page: Page, report: Path) -> list[list]:
+    """Return the label and height of each bar that a browser draws for a report."""
+    with page.context.browser.new_page() as viewer:
+        viewer.set_content(report.read_text("utf-8"))
+        expect(viewer.locator("body")).to_have_attribute("data-drawn", "true")
+        return viewer.locator(".js-plotly-plot").evaluate(BARS)
 
 
 @pytest.mark.long("e2e/test_guided_report.py")
@@ -23,21 +47,30 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     page.evaluate("window.jupyterapp.commands.execute('filebrowser:go-to-path', {path: '/'})")
     user, dock = User(page), page.get_by_test_id("dock")
 
+    code = code_cell(page, 0).locator(".jp-InputArea-editor")
+
+    def expect_code(text: str) -> None:
+        expect(code.locator(".cm-line", has_text=text).last).to_be_in_viewport()
+
     def add(step: str) -> None:
         user.form.get_by_test_id(f"next-{step}").click()
+        expect_code(f".{step.replace(' ', '_')}(")
 
     def choose_next(step: str) -> None:
         user.form.get_by_test_id("form-next").click()
         dock.get_by_test_id("chooser").get_by_role("option").filter(has_text=step).click()
+        expect_code(f".{step.replace(' ', '_')}(")
 
     page.locator(".jp-LauncherCard", has_text="Flow Notebook").click()
     expect(dock.get_by_test_id("drop-zone")).to_be_visible()
     drag_from_file_browser(page, "trips.csv", user.area)
     expect(user.size).to_have_text("5 rows, 3 columns")
+    expect_code('read_table("trips.csv")')
     add("filter rows")
     user.choose("rules.0.column", "status")
     user.field("rules.0.value-is-flown").click()
     add("group rows")
+    expect_code('.filter_rows(col("status") == "flown")')
     user.field("by").get_by_text("carrier").click()
     user.choose("summaries.0.column", "delay")
     choose_next("join tables")
@@ -49,24 +82,50 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     page.mouse.move(second["x"] + second["width"] / 2, second["y"] + second["height"] / 2, steps=6)
     page.mouse.up()
     expect(user.size).to_have_text("2 rows, 2 columns")
+    expect_code('carriers = flow.read_table("carriers.csv")')
     user.form.get_by_test_id("form-done").click()
     dock.locator("[data-node-type='join tables']").dblclick()
     user.choose("keys.0.column", "carrier")
     choose_next("sort rows")
     user.choose("by.0.column", "name")
     add("plot")
+    expect(user.field("xColumn").locator("option:checked")).to_contain_text("carrier")
     add("report")
-    code = code_cell(page, 0).locator(".jp-InputArea-editor")
-    expect(code.get_by_text("report").last).to_be_in_viewport()
     dock.get_by_test_id("tool-schedule").click()
     jobs = page.get_by_test_id("jobs")
     expect(jobs.get_by_test_id("job-next")).to_contain_text("every day")
     jobs.get_by_test_id("job-save").click()
     expect(jobs.get_by_test_id("job-form")).to_have_count(0)
     assert user.take_count() <= 28
+    expect_code(".report(")
 
     job = jobs.get_by_test_id("job-untitled")
     job.get_by_test_id("job-untitled-open").click()
     job.get_by_test_id("remove").click()  # other tests share this server
     job.get_by_test_id("remove-yes").click()
     expect(job).to_have_count(0)
+
+    # The last step is in view beside the code, and in the larger window the whole flow is.
+    user.done()
+    dock.get_by_test_id("tool-run").click()
+    expect(dock.get_by_test_id("run-state")).to_contain_text("Finished")
+    assert is_inside(dock.get_by_test_id("data-run"), dock)
+    dock.get_by_test_id("data-toggle").click()
+    for width, height in ((1280, 720), (1440, 900)):
+        page.set_viewport_size({"width": width, "height": height})
+        for theme in ("Dark", "Light"):
+            set_theme(page, theme)
+            picture(page, f"two-tables-{width}-{theme.lower()}")
+        assert is_inside(dock.locator("[data-node-type=report]"), dock.get_by_test_id("stage"))
+    for node in dock.locator(".react-flow__node").all():
+        assert is_inside(node, dock.get_by_test_id("stage"))
+
+    # The code alone writes the same report.
+    report = lab.root / "trips.report.html"
+    assert bars_in(page, report) == DELAYS
+    report.unlink()
+    begin_run_all(page)
+    wait_until(report.exists, "the new report")
+    wait_for_cell(page, 1)
+    assert bars_in(page, report) == DELAYS
+    expect(code).not_to_contain_text("id=")

@@ -8,7 +8,7 @@ import shutil
 from lab_driver import (
     NOTEBOOKS,
     Lab,
-    choose,
+    begin_run_all,
     code_cell,
     open_lab,
     source_of,
@@ -124,12 +124,7 @@ class Tutorial:
 
     def restart_and_run_all(self) -> None:
         """Restart the kernel, run all cells, and check that none has an error or a warning."""
-        cells = self.page.locator(".jp-Notebook .jp-CodeCell")
-        cells.first.evaluate(SETTLE)
-        cells.first.evaluate(WATCH_PROMPT)
-        choose(self.page, "Kernel", "Restart Kernel and Run All Cells…")
-        self.page.locator(".jp-Dialog .jp-mod-accept").click()
-        expect(cells.first).to_have_attribute("data-begun", "true")
+        begin_run_all(self.page)
         for index in range(self.position + 1):  # Shift+Enter may have added an empty last cell
             wait_for_cell(self.page, index, CELL_TIMEOUT_S)
             assert self.page.evaluate(ERRORS) == []
