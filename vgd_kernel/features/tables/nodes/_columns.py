@@ -1,8 +1,8 @@
 """Inspects column types, generates pandas code that converts them, and parses form values.
 
 One ``n/a`` turns a column of prices into text. A step that needs numbers converts the column,
-reports the invalid cells by row and column, and treats them as missing. Conversions that may change
-a value's meaning, such as its time zone, add a warning.
+reports the invalid cells by row and column, and treats them as missing. A step warns only if it
+loses a value, merges distinct ones, or has to choose between two valid readings.
 """
 
 from __future__ import annotations
@@ -10,14 +10,14 @@ from __future__ import annotations
 import datetime
 import math
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from decimal import Decimal
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Table, is_code_name, kind_of, literal, quoted
+from vgd_kernel.features.tables.nodes._table import Table, is_code_name, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
@@ -30,10 +30,6 @@ _NAMED_CELLS = 3
 _NUMBER = re.compile(r"[-+]?(\d+\.?\d*|\.\d+|\d+,(\d{1,2}|\d{4,})|0,\d+)([eE][-+]?\d+)?", re.ASCII)
 """Accepts a decimal comma only where it cannot be a thousands separator."""
 
-INTEGER_TEXT = "[1-9][0-9]*(?::[0-5][0-9])*(?: ?[-–] ?[0-9:]+| ?[AaPp][Mm])?"
-MAY_BE_TIME = "^[-+]?[0-9]+(?::|.?[AaPp][.Mm])"
-LOST_NOTATION = "was converted, so its text is not as in the file"
-LOST_ZEROS = "lost its trailing zeros when it was read as numbers"
 TWO_DIGIT_YEARS = (
     "Column {} was read as dates with two-digit years, from 1969 to 2068. For other years, save "
     "the file with four digits. If they are codes, set the type to text."
@@ -47,7 +43,7 @@ _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, 
 
 
 def numbers(table: Table, name: str, field: str, *, is_check: bool = False) -> str:
-    """Return the code of a column as numbers; with ``is_check``, the caller only validates it.
+    """Return the code of a column as numbers; with ``is_check``, the caller compares its text.
 
     Raises:
         FieldError: It holds dates, or mostly other texts.
@@ -66,8 +62,10 @@ def numbers(table: Table, name: str, field: str, *, is_check: bool = False) -> s
         code += '.astype("object")'
     if kind == "text":
         code = f"plain_numbers({code})"
-        warn_of_equal_numbers(table, {name: table.frame[name]})
-        if not is_check:
+        warn_of_unclear_separator(table, name, table.frame[name])
+        if is_check:
+            warn_of_equal_numbers(table, name)
+        else:
             warn_of_rounding(table, code, name)
     return converted(table, name, f"parse_numbers({code})", "number", advice, field)
 
@@ -97,76 +95,35 @@ def warn_of_rounding(table: Table, code: str, name: str | None = None) -> None:
         )
 
 
-def warn_of_equal_numbers(table: Table, columns: Mapping[str, pd.Series[Any]]) -> None:
-    """Warn if strings in some columns are ambiguous as numbers, or equal like 1.1 and 1.10."""
+def warn_of_equal_numbers(table: Table, *names: str) -> None:
+    """Warn if comparing text columns as numbers makes strings such as 1.1 and 1.10 equal."""
     import pandas as pd
 
-    for name, column in columns.items():
-        warn_of_unclear_separator(table, name, column)
+    if table.frame is None:
+        return
     helpers = functions()
-    distinct = (each.astype("string").dropna().drop_duplicates() for each in columns.values())
+    distinct = (table.frame[name].astype("string").dropna().drop_duplicates() for name in names)
     cells = pd.concat(map(helpers["plain_numbers"], distinct)).str.strip()
     cells = cells.str.replace(r"^\+?(-?)0*(\d)", r"\1\2", regex=True).drop_duplicates()
     if helpers["trim_zeros"](cells).duplicated().any():
-        table.warn(*map(_merging_warning, columns))
-
-
-def _merging_warning(name: str) -> str:
-    return (
-        f'Column "{name}" is taken as numbers, so text such as 1.1 and 1.10 is equal. To confirm '
-        'this, convert it with "clean table".'
-    )
-
-
-def zero_note(table: Table, name: str | None) -> str:
-    """Return a column's entry in `zero_notes`; empty if it has none."""
-    return "" if table.frame is None else functions()["zero_notes"](table.frame).get(name, "")
-
-
-def warn_of_lost_zeros(table: Table, name: str, effect: str) -> None:
-    """Warn that a step depends on the trailing zeros that the reader has dropped."""
-    table.warn(
-        f'Column "{name}" {LOST_ZEROS}, so {effect}. Set the column type to text or number in '
-        '"read table".'
-    )
-
-
-def formats_differ(notes: Sequence[str]) -> bool:
-    """Return whether number columns with these `zero_note`s may have had 3.1 and 3.10."""
-    formats = {"" if note == "pointed" else note for note in notes}
-    return len(formats) > 1 or not formats.isdisjoint(("any", "merged"))
+        table.warn(
+            f'Column "{names[0]}" is taken as numbers, so text such as 1.1 and 1.10 is equal. To '
+            'confirm this, convert it with "clean table".'
+        )
 
 
 def warn_of_merged_keys(table: Table, names: Iterable[str]) -> None:
-    """Warn of keys that are equal only as numbers: 3.1 and 3.10 of two tables, or 1 and true."""
+    """Warn of key columns in which 1 and true become one key."""
     if table.frame is None:
         return
-    notes = functions()["zero_notes"](table.frame)
     for name in names:
-        if notes.get(name) == "merged":
-            warn_of_lost_zeros(table, name, "3.10 in one table equals 3.1 in another")
-        elif name in table.frame and table.frame[name].dtype == object:
+        if name in table.frame and table.frame[name].dtype == object:
             types = set(map(type, table.frame[name].dropna()))
             if bool in types and types & {int, float}:
                 table.warn(
                     f'Column "{name}" has numbers and booleans, so 1 equals true and 0 equals '
                     'false. Convert it to text with "clean table".'
                 )
-
-
-def clock_warning(name: str) -> str:
-    """Return the warning about one time of day in several spellings."""
-    return (
-        f'Column "{name}" is text, so times such as 9:30 and 09:30:00 are different values. To '
-        "make them equal, convert them with duration(…)."
-    )
-
-
-def respelled_times(name: str, keys: pd.Series[Any]) -> list[str]:
-    """Return the `clock_warning` if it applies to some keys."""
-    texts = keys.astype("string")
-    times = texts[texts.str.contains(MAY_BE_TIME, na=False)].drop_duplicates()
-    return [clock_warning(name)] * bool(functions()["clock_keys"](times).duplicated().any())
 
 
 def finer_unit(table: Table, name: str) -> str:
@@ -215,7 +172,7 @@ def order_warnings(name: str, orders: Sequence[Sequence[Any]], result: Sequence[
 
 
 def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> list[str]:
-    """Return warnings about the zones, orders and types that change when columns are combined."""
+    """Return warnings about the zones and orders that are lost when columns are combined."""
     if any(orders := [declared_order(each.dtype) for each in parts]):
         return order_warnings(name, orders, declared_order(dtype))
     zones = {zone_name(each.dtype.tz) for each in parts if hasattr(each.dtype, "tz")}
@@ -229,14 +186,7 @@ def type_warnings(name: str, parts: Sequence[pd.Series[Any]], dtype: Any) -> lis
             f'Column "{name}" was converted from {min(zones)} to {zone_name(dtype.tz)}, so its '
             'times may fall on other days. Choose a zone with "dates and text".'
         ]
-    filled = [x for x in parts if dtype == "object" != x.dtype and x.count()]
-    if len({each.dtype for each in filled}) < 2 or len(set(map(kind_of, filled))) > 1:
-        return []
-    types = " and ".join(dict.fromkeys(x.dtype.name.removesuffix("[pyarrow]") for x in filled))
-    return [
-        f'Column "{name}" is combined from {types}, and no one type holds all of these values. '
-        'They stay exact, but files may get another type. Convert them with "clean table".'
-    ]
+    return []
 
 
 def zone_warning(names: Iterable[str]) -> str:
@@ -262,47 +212,6 @@ def warn_of_repeated_times(table: Table, constants: Iterable[str], column: str) 
                 f"{time} occurs twice in {zone_name(zone)}, so both hours are compared by their "
                 f"clock times. Add a UTC offset, as in {last.isoformat()}."
             )
-
-
-def warn_of_unknown_type(table: Table, name: str, code: str) -> None:
-    """Warn if a column was parsed from text, but no value shows which type it should have."""
-    if table.frame is None or "parse_" not in code or table.frame[name].count():
-        return
-    dtype = table.frame[name].dtype
-    used = [x for x in table.frame.columns if table.column(x) in code]
-    has_text = any(x == name or table.kind(x) in ("text", "unknown") for x in used)
-    is_declared = any(functions()["has_source_type"](table.frame, x) for x in used)
-    if dtype.kind == "f" and "parse_numbers(" in code and is_declared:
-        table.warn(
-            f'Column "{name}" has no values, so it has floats, but whole numbers would give '
-            "integers. For floats every time, multiply by 1.0."
-        )
-    elif (
-        dtype.kind == "M" and has_text and "parse_times(" in code and not getattr(dtype, "tz", None)
-    ):
-        table.warn(
-            f'Column "{name}" has no values, so it has no time zone, but text with UTC offsets '
-            'would give it one. If it usually has them, set its zone with "dates and text".'
-        )
-
-
-def warn_of_unsure_zone(table: Table, code: str) -> None:
-    """Warn if calendar arithmetic on some times depends on a zone that nobody has chosen."""
-    if table.frame is None or (zone := evaluate(code, {table.name: table.frame}).dt.tz) is None:
-        return
-    names = [name for name in table.frame.columns if table.column(name) in code]
-    times = [name for name in names if table.kind(name) != "number"]
-    is_parsed = "parse_times(" in code and "/" in zone_name(zone)
-    if is_parsed or functions()["is_guessed_zone"](table.frame, zone):
-        reason = f"{zone_name(zone)}, which was guessed from the UTC offsets of the rows"
-    elif zone_name(zone).startswith(("UTC+", "UTC-")):
-        reason = f"the fixed offset {zone_name(zone)}, which has no daylight saving time"
-    else:
-        return
-    table.warn(
-        f"Days and months of {quoted(times) or 'these times'} are calculated in {reason}. Choose "
-        'the time zone with "dates and text" first.'
-    )
 
 
 def without_zone(table: Table, code: str, subject: str, effect: str, *, warns: bool) -> str:
@@ -398,14 +307,6 @@ def texts(table: Table, name: str) -> str:
     code = table.column(name)
     if table.frame is None or isinstance(table.frame[name].dtype, pd.StringDtype):
         return code
-    if zero_note(table, name):
-        warn_of_lost_zeros(table, name, 'its text is "3.1" for 3.10, and "3" for 3.0')
-    if name in functions()["notations"](table.frame):
-        example = "2024-01-31 08:30:00" if table.kind(name) == "date" else "1234.5"
-        table.warn(
-            f'Column "{name}" {LOST_NOTATION}, but like {example}. Set the column type to text or '
-            f'{table.kind(name)} in "read table".'
-        )
     is_plain = table.frame[name].dtype.kind in "iub" or is_category(table, name)
     is_plain &= not isinstance(table.frame[name].dtype, pd.ArrowDtype)  # pandas 2.2 makes floats
     is_plain |= functions()["is_strings"](table.frame[name])
@@ -428,60 +329,19 @@ def is_free_text(table: Table, name: str) -> bool:
 
 def comparable(table: Table, name: str, field: str, template: str = "comparable_text({})") -> str:
     """Return the code of a column in the type that sorts naturally: 9 before 10."""
-    from pandas.api.types import is_list_like
-
     if not is_free_text(table, name):
         return table.column(name)
     assert table.frame is not None, "it holds text"
-    if (column := table.frame[name]).dtype == object and any(map(is_list_like, column)):
-        table.warn(f'Column "{name}" has lists or objects, which are ordered as text.')
-    if (kind := functions()["order_kind"](column)) == "number":
-        if not functions()["has_letter_codes"](table.frame[name]):
-            has_codes = functions()["has_codes"](column)
-            code = numbers(table, name, field, is_check=has_codes)  # reports nonnumeric cells
-            if template.startswith("comparable_text") and not has_codes:
-                warn_of_merging(table, name, code)
-        else:
-            warn_of_unclear_separator(table, name, column)
-            if template.startswith("comparable_text") and _has_suffixes(column):
-                table.warn(
-                    f'Column "{name}" has numbers and codes with letters, which count as larger '
-                    'than any number. To leave the codes out, convert it with "clean table".'
-                )
-    elif kind != "text":
-        time_values(table, name, kind, field)
-    else:
-        warn_of_unclear_dates(table, name)
-        cells = column.astype("string")
-        if cells[cells.str.fullmatch(INTEGER_TEXT, na=False)].str.len().nunique() > 1:
-            table.warn(text_order_warning(name))
+    column = table.frame[name]
+    kind = functions()["order_kind"](column)
+    if kind in ("date", "duration"):
+        time_values(table, name, kind, field)  # reports invalid cells
+    elif kind == "number" and functions()["has_letter_codes"](column):
+        warn_of_unclear_separator(table, name, column)
+    elif kind == "number":
+        numbers(table, name, field, is_check=functions()["has_codes"](column))  # likewise
+        warn_of_equal_numbers(table, name)
     return template.format(table.column(name))
-
-
-def text_order_warning(name: str) -> str:
-    """Return the warning about integers of several lengths in a column that is ordered as text."""
-    return (
-        f'Column "{name}" is ordered as text, because most of its cells are not numbers, so "10" '
-        'comes before "9". To order by value, convert it with "clean table".'
-    )
-
-
-def warn_of_unclear_dates(table: Table, name: str, *, is_compared: bool = False) -> None:
-    """Warn if a column is ordered as text, although it has dates."""
-    column = None if table.frame is None else table.frame[name]
-    if (
-        column is not None
-        and functions()["matching_share"](column, unclear_date(is_compared=is_compared))
-        and functions()["order_kind"](column, is_compared) == "text"
-    ):
-        table.warn(unclear_dates_warning(name))
-
-
-def unclear_dates_warning(name: str) -> str:
-    return (
-        f'Column "{name}" is ordered as text, because its dates are not in ISO format, do not show '
-        'which part is the day, or fill less than half of it. Convert it with "dates and text".'
-    )
 
 
 _MONTH = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"
@@ -497,27 +357,6 @@ def unclear_date(*, is_compared: bool) -> str:
     """Return the pattern of dates that text order gets wrong; ISO times miss only their own day."""
     iso_time = r"|\d{4}-\d\d-\d\d[ T]\d.*"
     return f"(?:{DATE_TEXT}{iso_time * is_compared})"
-
-
-def warn_of_merging(table: Table, name: str, code: str) -> None:
-    """Warn if the code converts distinct strings, such as 1.1 and 1.10, to the same number."""
-    assert table.frame is not None
-    values = evaluate(code, {table.name: table.frame})
-    digits = table.frame[name].astype("string").str.replace(r"\D", "", regex=True)
-    if (digits.groupby(values.to_numpy("float64", na_value=float("nan"))).nunique() > 1).any():
-        table.warn(_merging_warning(name))
-    elif table.frame[name].astype("string").str.fullmatch(r"\d+\.\d+0").any():
-        table.warn(f'Column "{name}" is taken as numbers, so text such as 1.10 becomes 1.1.')
-    elif values.count() == table.frame[name].astype("string").str.strip().ne("").sum():
-        table.warn(
-            f'Column "{name}" is text, so its minimum and maximum are numbers now, but text if it '
-            'has no values or one with a leading zero. For one type, convert it with "clean table".'
-        )
-
-
-def _has_suffixes(column: pd.Series[Any]) -> bool:
-    """Return whether a cell is like 14a, which may as well be a mistyped number."""
-    return bool(functions()["matching_share"](column, r"\d+[A-Za-z]"))
 
 
 def has_mixed_codes(table: Table, name: str) -> bool:

@@ -15,29 +15,21 @@ import re
 import uuid
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from decimal import Decimal
 from functools import partial
-from itertools import pairwise
 from typing import Annotated, Any
 
 from pydantic import AfterValidator, ValidationInfo
 
 from vgd_kernel.features.tables.nodes._columns import (
     LongNumber,
-    clock_warning,
-    formats_differ,
     looks_like_numbers,
     read_number,
     warn_of_equal_numbers,
-    warn_of_lost_zeros,
-    warn_of_unclear_dates,
-    warn_of_unsure_zone,
-    zero_note,
+    warn_of_unclear_separator,
 )
 from vgd_kernel.features.tables.nodes._expression_functions import call, is_empty
 from vgd_kernel.features.tables.nodes._expression_parser import Span, Syntax, parse
 from vgd_kernel.features.tables.nodes._expression_values import (
-    ADD_COLON,
     Binding,
     Scope,
     Value,
@@ -47,7 +39,7 @@ from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._integers import bound_of, fitting, operand, unsigned_division
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._quotients import ROUNDINGS, float_quotient, rounded_quotient
-from vgd_kernel.features.tables.nodes._table import literal, quoted
+from vgd_kernel.features.tables.nodes._table import literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
@@ -68,12 +60,6 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
 }  # fmt: skip
 """Computes the bound of an integer result from the bounds of the operands."""
 
-_ISO_DAY = "[0-9]{4}-[0-9]{2}-[0-9]{2}"
-_UNSORTED = (
-    r"\d\d?[-./]\d\d?[-./]\d\d|\d{4}(?:[./]\d+[./]|-\d-|-\d\d-\d$)"
-    r"|\d:\d\d|[-\d: ]+[AaPp][Mm]$|[\d.]+ ?(?:h|min)$"
-)
-"""The start of a date, time or duration whose order as text may not be that of its value."""
 
 _KEEP_DAYS = ("today", "+", "-", "add_months", "if", "coalesce", "min", "max", "previous")
 _DECIMAL_SIGNS = ("+", "-", "*", "/")
@@ -111,10 +97,6 @@ def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value
             parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
     if all(part.form == "constant" for part in syntax.parts):
         _warn_of_quoted_names(scope, syntax.parts)
-    if _is_operator(syntax, "and"):
-        _warn_of_cut_days(scope, syntax.parts)
-    if _is_operator(syntax, "+", "-"):
-        _warn_of_empty_balances(scope, syntax.parts)
     if syntax.form == "call":
         value = call(scope, syntax.value, parts, syntax.span)
         if value.is_decimal and syntax.value in ROUNDINGS:
@@ -152,15 +134,6 @@ def _operands(scope: Scope, syntax: Syntax, *, is_rounded: bool) -> list[Value]:
         parts.append(value_of(scope, branch, is_rounded=is_rounded))
         scope.conditions.pop()
     return parts
-
-
-def _warn_of_empty_balances(scope: Scope, terms: Sequence[Syntax]) -> None:
-    """Warn if a running sum empties a balance, as with credits and debits in separate rows."""
-    for term in (x for x in terms if (x.form, x.value) == ("call", "running_sum")):
-        scope.table.warn_if(
-            f"{scope.series(value_of(scope, term.parts[0])).within()}.isna()",
-            "running_sum is empty in rows without a value. To count 0, use coalesce(…, 0).",
-        )
 
 
 def _warn_of_quoted_names(scope: Scope, constants: Sequence[Syntax]) -> None:
@@ -205,34 +178,7 @@ def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
     if is_date and high.constant is UNDEFINED and _is_day(scope, syntax.parts[-1]):
         value, high = scope.alike(value, high)
         value = Value(f"{scope.series(value).within()}.dt.normalize()", "date")
-    elif is_date and not high.is_single and scope.table.frame is not None:
-        advice = 'set its type to day in "read table". To confirm this, use >= and <='
-        _warn_of_midnight(scope, value, high, "between", advice)
     return operate(scope, "and", [*starts, _compare(scope, "<=" if low else ">", value, high)])
-
-
-def _warn_of_cut_days(scope: Scope, claims: Sequence[Syntax]) -> None:
-    """Warn where ``a >= b and a <= c``, the formula of ``is_between``, differs from ``between``."""
-    for start, end in pairwise(claims if scope.table.frame is not None else ()):
-        if not (_is_operator(start, ">=") and _is_operator(end, "<=")):
-            continue
-        first, value, high = (value_of(scope, x) for x in (start.parts[0], *end.parts))
-        is_range = first.code == value.code and value.kind == high.kind == "date"
-        if is_range and high.constant is UNDEFINED and _is_day(scope, end.parts[1]):
-            advice = "write a formula with between. To confirm this, put the bound in date(…)"
-            _warn_of_midnight(scope, value, high, "The range", advice)
-
-
-def _warn_of_midnight(scope: Scope, value: Value, high: Value, subject: str, advice: str) -> None:
-    """Warn if a bound cuts off its day; it may be a date that a file gave as a timestamp."""
-    table = scope.table
-    at, end = (f"{scope.series(x).within()}.dt.tz_localize(None)" for x in scope.alike(value, high))
-    names = (x for x in getattr(table.frame, "columns", ()) if table.column(x) in high.code)
-    table.warn_if(
-        f"({at} > {end}) & ({at}.dt.normalize() == {end})",
-        f"{subject} ends at midnight for {quoted(names) or 'its last day'}, so later times of that "
-        f"day are outside. To include them, {advice}.",
-    )
 
 
 def _is_day(scope: Scope, syntax: Syntax) -> bool:
@@ -299,7 +245,6 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
     if sign == "+":
         left, right = scope.guarded(left), scope.guarded(right)
         if _joins_texts(scope, left, right):
-            _warn_of_joined_times(scope, *parts)
             is_certain = any(part.kind == "text" and part.column is None for part in parts)
             return call(scope, "concat", parts if is_certain else [left, right], span)
         if all(part.kind == "text" for part in parts) and (name := left.column or right.column):
@@ -309,12 +254,6 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
             )
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
         return scope.decimal_math(left, sign, right)
-    if sign in ("**", "//") and left.is_decimal and scope.table.frame is not None:
-        cells = evaluate(scope.decimals(left), {scope.table.name: scope.table.frame})
-        if getattr(getattr(cells.dtype, "pyarrow_dtype", None), "precision", 0) > 15:
-            subject = f'Column "{left.column}"' if left.column else "A decimal"
-            advice = "Use * to stay exact, or number(…) to confirm."
-            scope.table.warn(f"{subject} is rounded to about 15 digits in ^ and //. {advice}")
     if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
         code = f"decimal_remainder({scope.decimals(left)}, {scope.decimals(right)})"
         return Value(code, "number", is_decimal=True)
@@ -343,51 +282,6 @@ def _joins_texts(scope: Scope, *values: Value) -> bool:
         and (value.column is None or not looks_like_numbers(scope.table, value.column))
         for value in values
     ) and all(value.kind != "number" or value.column is not None for value in values)
-
-
-def _warn_of_joined_times(scope: Scope, left: Value, right: Value) -> None:
-    if (
-        left.column
-        and left.kind == right.kind == "text"
-        and (right.column or _is_typed_time(left, right))
-    ):
-        pattern = f"[0-9]+:[0-5][0-9]|{_ISO_DAY}"
-        scope.table.warn_if(
-            " & ".join(_starts_like(scope, x, pattern) for x in (left, right) if x.column),
-            f'Column "{left.column}" is text, so + joins its times. To add them, use duration(…) '
-            "and date(…).",
-        )
-
-
-def _starts_like(scope: Scope, text: Value, pattern: str) -> str:
-    cells = scope.series(scope.to("text", text)).within()
-    return f"{cells}.str.contains({literal(f'^(?:{pattern})')}, na=False)"
-
-
-def _warn_of_text_order(scope: Scope, left: Value, right: Value) -> None:
-    """Warn if dates or times that `compare_text` cannot take by value are ordered as text."""
-    if (left.kind, right.kind) != ("text", "text"):
-        return
-    warning = "Dates or times are compared as text. Convert both sides with date(…) or duration(…)."
-    if _is_typed_time(left, right):
-        scope.table.warn_if(
-            _starts_like(scope, left, "[0-9][^-–]{0,9}[-–][ 0-9:.]{1,7}.?[AaPp][.Mm]"),
-            'Ranges of times are compared as text. Split off their start with "dates and text".',
-        )
-        advice = "Compare hour(…) instead."
-        scope.table.warn_if(
-            _starts_like(scope, left, _ISO_DAY),
-            f"Dates are compared with a time of day, as text. {advice}",
-        )
-    elif re.match(_UNSORTED, str(right.constant)):
-        scope.table.warn_if(
-            _starts_like(scope, left, "[0-9]"), f"{warning} Write a date as 2024-01-31."
-        )
-    elif not _may_compare_by_value("<", left, right) and (
-        not right.is_single or re.match(_ISO_DAY, str(right.constant))
-    ):
-        for each in (side for side in (left, right) if not side.is_single):
-            scope.table.warn_if(_starts_like(scope, each, _UNSORTED), warning)
 
 
 def _with_duration(scope: Scope, sign: str, left: Value, right: Value, span: Span | None) -> Value:
@@ -527,9 +421,6 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if right.kind == "duration" or scope.is_clock(right):
         span = scope.to("duration", right).code
     elif right.kind != "other":
-        if right.kind == "text" and right.column:
-            warning = f'Column "{right.column}" counts as days, so 0830 is 830 days. {ADD_COLON}'
-            scope.table.warn_if(_starts_like(scope, right, "0[0-9]"), warning)
         if date.has_zone:
             return _add_local_days(scope, scope.series(date), sign, scope.to("number", right))
         days = scope.to("number", right).code
@@ -539,17 +430,8 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
 
 
 def _add_local_days(scope: Scope, date: Value, sign: str, count: Value) -> Value:
-    warn_of_unsure_zone(scope.table, date.code)
     days = scope.series(count).within() + " * -1.0" * (sign == "-")
-    code = f"add_days({date.code}, {days})"
-    if not operand(scope, count).is_whole:
-        scope.table.warn_if(
-            f"({days} % 1 > 0) & ~{date.within()}.isna()"
-            f" & ({code} != {date.within(Binding.SUM)} + day_spans({days}))",
-            "Across a clock change, whole days keep the local time, but their fraction is elapsed "
-            "time. For elapsed time alone, add duration(…) of the days.",
-        )
-    return Value(code, "date", has_zone=True)
+    return Value(f"add_days({date.code}, {days})", "date", has_zone=True)
 
 
 def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
@@ -561,18 +443,11 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if sign not in ("==", "!=") and (order := scope.shared_order([left, right])):
         code = f"{scope.ranks(left, order)} {sign} {scope.ranks(right, order)}"
         return Value(code, "boolean", Binding.COMPARISON)
-    if sign not in ("==", "!="):
-        _warn_of_text_order(scope, left, right)
     if _is_typed_time(left, right):
-        return _compare_clock(scope, sign, left, [right])
+        return _compare_clock(sign, left, [right])
     if any(map(scope.is_clock, (left, right))):
         left, right = scope.to("duration", left), scope.to("duration", right)
     left, right = _comparable(scope, sign, left, right)
-    if sign in ("==", "!="):
-        _check_zeros(scope, left, right)
-        _check_zeros(scope, right, left)
-    elif right.span:  # text in a formula has quotes, unlike a form's values
-        _check_spelling(scope, left, right)
     if left.kind == right.kind == "boolean" and not (right.is_single and sign in ("==", "!=")):
         left, right = scope.to("number", left), scope.to("number", right)  # which may be missing
     if (
@@ -585,24 +460,18 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
             among = Value(f"{left.within()}.isin([{right.code}])", "boolean")
             return among if sign == "==" else operate(scope, "not", [among])
     if _needs_all_digits(scope, left, right):
-        if sign in ("==", "!="):
-            _warn_of_codes(scope, left, right)
         exact = scope.decimals if left.is_decimal or right.is_decimal else scope.exact
         return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
     is_by_value = _may_compare_by_value(sign, left, right)
-    for column in filter(None, (left.column, right.column)) if is_by_value else ():
-        warn_of_unclear_dates(scope.table, column, is_compared=True)
     numerals = [
         x.column for x in (left, right) if is_by_value and x.column and scope.holds_numbers(x)
     ]
-    name = left.column if left.kind == right.kind == "text" and right.column else None
     left, right = scope.alike(left, right)
-    if name and sign in ("==", "!="):
-        are_same = f"clock_keys({left.code}) == clock_keys({right.code})"
-        scope.table.warn_if(f"({are_same}) & ({left.code} != {right.code})", clock_warning(name))
     if is_by_value:
         if (frame := scope.table.frame) is not None and len(numerals) == 2:
-            warn_of_equal_numbers(scope.table, {name: frame[name] for name in numerals})
+            for name in numerals:
+                warn_of_unclear_separator(scope.table, name, frame[name])
+            warn_of_equal_numbers(scope.table, *numerals)
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
     left = scope.series(left)
     if type(right.constant) is datetime.date:  # a day stands for all of its hours
@@ -618,56 +487,9 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     return Value(code, "boolean", Binding.COMPARISON)
 
 
-def _compare_clock(scope: Scope, sign: str, text: Value, times: Sequence[Value]) -> Value:
-    scope.table.warn_if(
-        _starts_like(scope, text, "[0-9]+(?:[.,h][0-9]+)*$"),
-        f"Text such as 0830 or 8.30 is compared as text, not as a time. {ADD_COLON}",
-    )
+def _compare_clock(sign: str, text: Value, times: Sequence[Value]) -> Value:
     codes = ", ".join(each.code for each in times)
     return Value(f'compare_clock({text.code}, "{sign}", {codes})', "boolean")
-
-
-def _check_zeros(scope: Scope, value: Value, other: Value) -> None:
-    """Warn if a column that has lost its trailing zeros is compared with text, or with another."""
-    if not value.column or not (note := zero_note(scope.table, value.column)):
-        _check_spelling(scope, value, other)
-        if value.kind == "number" and not value.is_decimal and scope.holds_numbers(other):
-            is_equal = f'compare_exactly({scope.exact(value)}, "==", {scope.exact(other)})'
-            scope.table.warn_if(
-                rf'{is_equal} & {other.code}.astype("string").str.contains(r"\.\d+0$", na=False)',
-                f'Column "{other.column}" is compared as numbers, so "3.10" equals 3.1. To compare '
-                "it as text, put the other value in text(…). To confirm this, use number(…).",
-            )
-        return
-    if isinstance(other.constant, str):
-        fraction = other.constant.strip().partition(".")[2]
-        is_unsure = bool(fraction) and note not in ("pointed", str(len(fraction)))
-    else:
-        notes = [note, zero_note(scope.table, other.column)]
-        is_unsure = other.kind == "text" or (bool(other.column) and formats_differ(notes))
-    if is_unsure or note == "merged":
-        warn_of_lost_zeros(scope.table, value.column, "3.10 equals 3.1")
-    else:
-        _check_spelling(scope, value, other)
-
-
-def _check_spelling(scope: Scope, value: Value, other: Value) -> None:
-    """Warn if text such as "3.10" or "007" matches a number that is spelled differently."""
-    if value.kind != "number" or value.is_decimal or not isinstance(other.constant, str):
-        return
-    text = other.constant.strip().replace(",", ".")
-    if (number := read_number(text)) is None or value.constant is not UNDEFINED:
-        return
-    own = [repr(number), format(Decimal(repr(number)), "f")]
-    if (note := zero_note(scope.table, value.column)).isdigit():  # as its file spelled it
-        own.append(f"{number:.{note}f}")
-    if text not in own:
-        subject = f'Column "{value.column}"' if value.column else "The formula"
-        scope.table.warn_if(
-            f"{scope.series(value).within(Binding.SUM)} == {literal(number)}",
-            f'{subject} has numbers, so "{other.constant}" equals {number!r}. To tell them apart, '
-            f'set the column type to text in "read table". To confirm this, write {number!r}.',
-        )
 
 
 def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:
@@ -682,11 +504,6 @@ def _comparable(scope: Scope, sign: str, *values: Value) -> Sequence[Value]:
     if len(present - {"text"}) > 1 or (is_nested and sign not in ("==", "!=")):
         problem = f"Cannot use {sign} with these types: {', '.join(sorted(present))}"
         raise scope.wrong(problem, "Convert both sides with text(…).", values[0].span)
-    if is_nested and "text" in present and not any(str(x.constant)[:1] in "[{" for x in values):
-        scope.table.warn(
-            'Lists and objects are compared with text as JSON, so ["a"] differs from "a". To '
-            "compare their items, split them into rows or columns first."
-        )
     texts = [scope.to("text", value) for value in values]
     return [_as_uuid(scope, text) for text in texts] if "UUID" in unusual else texts
 
@@ -735,20 +552,6 @@ def _needs_all_digits(scope: Scope, *values: Value) -> bool:
     return len({evaluate(code, {table.name: table.frame}).dtype.kind for code in codes}) > 1
 
 
-def _warn_of_codes(scope: Scope, *values: Value) -> None:
-    for name in (each.column for each in values if each.kind == "text" and each.column):
-        cells = f'{scope.table.column(name)}.astype("string")'
-        for pattern, example in (
-            ("^0[0-9]", '"007" equals 7'),
-            ("^[0-9]+[eE][0-9]", '"24E01" equals 240'),
-        ):
-            scope.table.warn_if(
-                f'{cells}.str.contains("{pattern}", na=False)',
-                f'Column "{name}" is compared as numbers, so {example}. To compare it as '
-                "text, put the other value in quotes or in text(…).",
-            )
-
-
 def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     for item in items:
         if item.constant is UNDEFINED:
@@ -757,15 +560,12 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     if times := [item for item in items if _is_typed_time(value, item)]:
         others = [item for item in items if item not in times]
         claims = [_membership(scope, value, others)] if others else []
-        return operate(scope, "or", [*claims, _compare_clock(scope, "==", value, times)])
+        return operate(scope, "or", [*claims, _compare_clock("==", value, times)])
     value = scope.to("duration", value) if scope.is_clock(value) else value
     filled = [item for item in items if item.constant is not None]
     value, *filled = _comparable(scope, "==", value, *filled)
-    for item in filled:
-        _check_zeros(scope, value, item)
     is_boolean = value.kind == "boolean" and (value.column is not None or value.has_gaps)
     if not is_boolean and _needs_all_digits(scope, value, *filled):
-        _warn_of_codes(scope, value)
         numbers = [scope.to("number", item).constant for item in filled]
         digits = (f"to_decimal({literal(getattr(each, 'digits', each))})" for each in numbers)
         code = f"is_among({scope.exact(value)}, [{', '.join(digits)}])"
@@ -779,7 +579,6 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
             code += ".dt.normalize()"
         dates = [item.code for item in filled if _may_compare_by_value("==", value, item)]
         if dates and value.column:
-            warn_of_unclear_dates(scope.table, value.column, is_compared=True)
             code = f"as_listed_dates({code}, [{', '.join(dates)}])"
         items_code = f"[{', '.join(item.code for item in filled)}]"
         frame = scope.table.frame

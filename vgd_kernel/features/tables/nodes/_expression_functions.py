@@ -12,8 +12,7 @@ from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     has_lists,
     has_mixed_codes,
-    warn_of_merging,
-    warn_of_unsure_zone,
+    warn_of_equal_numbers,
 )
 from vgd_kernel.features.tables.nodes._expression_parser import WORDS, Span, wrong
 from vgd_kernel.features.tables.nodes._expression_types import in_common_type
@@ -55,11 +54,6 @@ _UNCHECKED = {"sum": "{0}.sum()", "running_sum": "{0}.cumsum()"}
 _OF_DURATIONS = ("abs", "mean", "median", "running_sum", "std", "sum")
 """Functions that return a duration for a duration."""
 
-_OF_LISTS = {
-    "contains": "are searched as text, so parts of items match too. Split them into rows first.",
-    "is_empty": 'count as filled even without items. Use length(…) = 0, or "is null".',
-}
-"""Warnings for functions that do not look at the items of a list."""
 
 _ALIASES = {
     "avg": "mean", "average": "mean", "len": "length", "strip": "trim", "isnull": "is_empty",
@@ -125,8 +119,6 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
         return Value(code, "text", order=order)
     if name == "rank" and arguments[0].order:
         arguments = [Value(scope.ranks(arguments[0], arguments[0].order), "number")]
-    if name in _OF_LISTS and (column := arguments[0].column) and has_lists(scope.table, column):
-        scope.table.warn(f'The lists in column "{column}" {_OF_LISTS[name]}')
     if not isinstance(function.code, str):
         write, value = function.code, function.code(scope, arguments)
         choices = {"if": arguments[1:], "coalesce": arguments, "previous": arguments[:1]}
@@ -296,8 +288,6 @@ def _decimal(scope: Scope, arguments: Sequence[Value]) -> Value:
 
 def _add_months(scope: Scope, arguments: Sequence[Value]) -> Value:
     date, months = scope.to("date", arguments[0]), scope.to("number", arguments[1])
-    if date.has_zone:
-        warn_of_unsure_zone(scope.table, scope.series(date).code)
     code = f"add_months({scope.series(date).code}, {scope.series(months).code})"
     return Value(code, "date", has_zone=date.has_zone)
 
@@ -378,17 +368,16 @@ def _like_part(match: re.Match[str]) -> str:
 
 def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if len(arguments) == 1:
-        name, frame = arguments[0].column, scope.table.frame
-        value, place = _TO_DATE(scope, arguments), f' in column "{name}"' if name else ""
-        advice = "To drop the time, use date(year(…), month(…), day(…))."
-        warning = f"date(…) keeps any time of day{place}. {advice}"
-        if name and frame is not None and frame[name].dtype.name.startswith("datetime"):
-            scope.table.warn(warning)
-        elif not (value.is_single or arguments[0].is_day) and (
-            not name or arguments[0].kind == "text"
-        ):
+        value, name = _TO_DATE(scope, arguments), arguments[0].column
+        if not (value.is_single or arguments[0].is_day):
             times = value.within()
-            scope.table.warn_if(f"({times}.dt.hour + {times}.dt.minute) > 0", warning)
+            place = f' in column "{name}"' if name else ""
+            # In SQL, date() drops the time, so both readings are valid.
+            scope.table.warn_if(
+                f"({times}.dt.hour + {times}.dt.minute) > 0",
+                f"date(…) keeps any time of day{place}. To drop the time, use "
+                "date(year(…), month(…), day(…)).",
+            )
         return value
     if len(arguments) != 3:
         problem = f"date was called with {len(arguments)} arguments"
@@ -398,14 +387,10 @@ def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
     if table.frame is not None:
         dates, *numbers = (evaluate(each, {table.name: table.frame}) for each in (code, *parts))
         has_parts = numbers[0].notna() & numbers[1].notna() & numbers[2].notna()
-        for text, rows in (
-            ("is empty where its parts are no date", has_parts & dates.isna()),
-            ("adds no century to a year below 100", dates.dt.year < 100),
-        ):
-            if rows.any():
-                year, month, day = map(functions()["spell_cells"], numbers)
-                places = named_cells(year + "-" + month + "-" + day, rows.to_numpy())
-                table.warn(f"date(…) {text}: {places}.")
+        if (is_lost := has_parts & dates.isna()).any():
+            year, month, day = map(functions()["spell_cells"], numbers)
+            places = named_cells(year + "-" + month + "-" + day, is_lost.to_numpy())
+            table.warn(f"date(…) is empty where its parts are no date: {places}.")
     return Value(code, "date", is_day=True)
 
 
@@ -437,8 +422,8 @@ def _extreme(name: str) -> Write:
         if kinds != {"text"} and _lacks_values(scope, column):
             return same[0].like(f'column_summary({column}, "{name}")')
         if kinds == {"text"} and frame is not None and first.column:
-            if not (is_code := functions()["has_codes"](frame[first.column])):
-                warn_of_merging(scope.table, first.column, column)
+            is_code = functions()["has_codes"](frame[first.column])
+            warn_of_equal_numbers(scope.table, first.column)
             code = f"comparable_text({first.code}).{name}()"
             return Value(code, "text" if is_code else "number", is_single=True, is_numeral=is_code)
         return replace(same[0].like(f"{column}.{name}()"), is_single=True)

@@ -29,7 +29,6 @@ _PARSERS = {
     "date": "pd.to_datetime(parse_times(iso_dates({})))",
     "duration": "parse_durations({})",
 }
-ADD_COLON = 'For 08:30, write duration(concat(left(…, 2), ":", right(…, 2))).'
 
 _NOUNS: dict[Kind, str] = {
     "number": "a number", "text": "text", "date": "a date", "boolean": "true or false",
@@ -484,19 +483,8 @@ class Scope:
     def on_clock(self, value: Value) -> Value:
         """Return dates, times of day or durations as timestamps, of which only the time counts."""
         if value.kind != "duration" and not self.holds_times(value):
-            if value.kind == "text" and value.column:
-                self.table.warn_if(
-                    f'{value.code}.astype("string").str.contains("^[0-9]{{4}}$", na=False)',
-                    f'Column "{value.column}" has text such as 1930, which is a year. {ADD_COLON}',
-                )
             return self.to("date", value)
         spans = self.series(self._duration(value)).within()
-        if value.kind == "duration":
-            self.table.warn_if(
-                f'({spans} < pd.Timedelta("0h")) | ({spans} >= pd.Timedelta("24h"))',
-                "A duration is taken as a time of day, so 25:00 is 1:00. For its length, use "
-                'hours(…). To confirm this, write % duration("24h") after it.',
-            )
         return Value(f'(pd.Timestamp("1970-01-01") + {spans})', "date")
 
     def _without_zone(self, value: Value) -> Value:

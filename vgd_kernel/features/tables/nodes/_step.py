@@ -21,7 +21,6 @@ from typing import TYPE_CHECKING, Annotated, Any, NamedTuple
 from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.empty_lists import blank_table, is_blank, is_partial, note_origin
-from vgd_kernel.features.tables.nodes._columns import formats_differ
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
 from vgd_kernel.features.tables.nodes._file_rows import (
     input_jumps,
@@ -211,11 +210,6 @@ class TableStep(Node):
         functions()["with_string_types"](frame, [each.frame for each in tables])
         note_origin(frame, inputs)
         text = "\n".join(code.lines)
-        functions()["note_zeros"](frame, _zero_notes(tables, frame, text))
-        for old, unit in functions()["notations"](tables[0].frame).items():
-            functions()["note_columns"](
-                frame, "notation", dict.fromkeys(_copies(old, frame, text), unit)
-            )
         return frame, tables[0].warnings, text
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
@@ -280,27 +274,6 @@ def add_warnings(msg: Message, warnings: Any) -> None:
         earlier = msg.get("warnings")
         earlier = earlier if isinstance(earlier, list) else []
         msg["warnings"] = [*earlier, *(each for each in warnings if each not in earlier)]
-
-
-def _copies(old: str, result: pd.DataFrame, code: str) -> Iterator[str]:
-    """Yield the columns to which a step's code copies or renames a column."""
-    for new in (name for name in result.columns if name != old and str(name) in code):
-        target = rf"(?:\b{re.escape(new)}=|{re.escape(literal(new))}: )"
-        is_copy = re.search(rf"{target}\w+\[{re.escape(literal(old))}\][,)}}]", code)
-        if is_copy or f"{literal(old)}: {literal(new)}" in code:
-            yield new
-
-
-def _zero_notes(tables: Sequence[Table], result: pd.DataFrame, code: str) -> dict[str, str]:
-    """Return the `zero_notes` of the columns that a step's code renames, copies or appends."""
-    frames = [each.frame for each in tables if each.frame is not None]
-    notes, changes = [functions()["zero_notes"](each) for each in frames], dict[str, str]()
-    for old, note in (pair for each in notes for pair in each.items()):
-        changes |= dict.fromkeys(_copies(old, result, code), note)
-        own = [x.get(old, "") for x, frame in zip(notes, frames, strict=True) if old in frame]
-        if "append_rows(" in code and own[1:] and formats_differ(own):
-            changes[old] = "merged"
-    return changes
 
 
 def _reads_clock(code: str, values: Sequence[Any]) -> bool:

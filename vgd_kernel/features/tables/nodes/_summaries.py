@@ -15,7 +15,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     is_free_text,
     looks_like_durations,
     numbers,
-    respelled_times,
     texts,
     time_values,
     warn_of_merged_keys,
@@ -96,9 +95,6 @@ def aggregated(
     yield table.assign(conversions)
     yield f"summarize_groups({table}, {literal(list(keys))}, {keywords(codes)})"
     yield table.assign({name: f"plain_values({table.column(name)})" for name in of_text})
-    for key in keys:
-        if table.frame is not None and table.kind(key) == "text":
-            table.warn(*respelled_times(key.removesuffix(" (heading)"), table.frame[key]))
     for name, each in aggregations.items():
         if each.function == "sum":
             warn_if_rounded(table, name, before, each.column)

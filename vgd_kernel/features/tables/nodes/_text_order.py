@@ -11,7 +11,6 @@ from collections.abc import Sequence
 from vgd_kernel.features.tables.nodes._columns import (
     comparable,
     is_free_text,
-    warn_of_merged_keys,
 )
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import Table, literal, one_or_list
@@ -25,7 +24,7 @@ def sort_key(
     Raises:
         FieldError: The column is not there.
     """
-    warn_of_merged_keys(table, table.need([name], field))
+    table.need([name], field)
     rank = _rank_helper(table, [name] * is_free_text(table, name))
     options = ", ignore_case=True" * ignores_case
     options += ", strays=-1" * (rank == "text_rank" and not ascends)  # so that they still come last

@@ -8,7 +8,7 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import cells, read_number, warn_of_unknown_type
+from vgd_kernel.features.tables.nodes._columns import cells, read_number
 from vgd_kernel.features.tables.nodes._expression import ExpressionText, operate, value_of
 from vgd_kernel.features.tables.nodes._expression_functions import TERMS
 from vgd_kernel.features.tables.nodes._expression_parser import parse
@@ -143,13 +143,6 @@ class AddColumn(TableStep):
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
         if is_loose and ("decimal_math" in code or "decimal_remainder" in code):
             yield f"note_unscaled({table}, {literal(name)})"
-            table.warn(
-                f'Column "{name}" is calculated from decimals and floats, or has over 38 digits, '
-                "so it has no fixed number of places, and files may get different types. Use "
-                "round(…, 2) for fixed places, or number(…) around the decimals for floats."
-            )
-        if not (divides or "." in self.expression + self.number):  # these give floats anyway
-            warn_of_unknown_type(table, name, code)
         if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np
 

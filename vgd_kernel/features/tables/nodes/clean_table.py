@@ -64,8 +64,6 @@ _FILLS = {
 }
 """The pandas methods of the actions that fill cells from other rows."""
 
-BECAME_FLOATS = "became floats because it has empty cells"
-LOST_DECIMALS = "became floats. To keep its decimals, fill it with a value."
 
 _DROPS = {"blank rows": 'how="all"', "blank columns": 'axis="columns", how="all"'}
 
@@ -169,7 +167,7 @@ class Cleaning(Item):
                 return scope.stored(call(scope, "coalesce", [column, value], None))
             if value.kind == "date":  # a moment, and not all hours of its day
                 value = replace(value, constant=value.code)
-            elif value.kind == "number":  # as it was typed, in case 3.10 is not meant to be 3.1
+            elif value.kind == "number":  # with all the digits that were typed
                 value = constant(self.value)
             differs = operate(scope, "not", [operate(scope, "in", [column, value])])
             return scope.stored(call(scope, "if", [differs, column, new or constant(None)], None))
@@ -363,14 +361,9 @@ def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> s
     is_spared = is_whole and not column.hasnans and (is_rounded or not is_chosen)
     if column.dtype.kind in "fm" or is_spared:
         return code
-    if is_whole and not is_chosen:
-        advice = "To get floats from every table, choose the columns to fill."
-        table.warn(f'Column "{name}" {BECAME_FLOATS}. {advice}')
     if is_rounded:
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
-    elif is_decimal(table, name):
-        table.warn(f'Column "{name}" {LOST_DECIMALS}')
     exact = table.column(name) if is_arrow_decimal(table, name) else code
     return f'as_type({exact}, "float64")'
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from collections import Counter
-from collections.abc import Iterator, Sequence
-from typing import TYPE_CHECKING, Any, Literal
+from collections.abc import Iterator
+from typing import Literal
 from zoneinfo import ZoneInfo
 
 from pydantic import Field
@@ -16,8 +16,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     has_lists,
     parsed_dates,
     texts,
-    warn_of_unknown_type,
-    warn_of_unsure_zone,
     without_zone,
 )
 from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
@@ -30,9 +28,6 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, Phrase, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-
-if TYPE_CHECKING:
-    import pandas as pd
 
 Action = Literal[
     "read", "part", "period", "write", "zone", "lower", "upper", "title", "trim", "length",
@@ -70,7 +65,6 @@ _UNITS = {
     "excel": 'unit="D", origin="1899-12-30"',
 }
 
-_FAR_NUMBERS = {"seconds": 4e10, "milliseconds": 4e13, "excel": 5e5}
 
 _SAMPLE_SIZE = 2000
 _TIME = re.compile(r"(,? +|T)\d\d?:\d\d(:\d\d(\.\d+)?)?( ?[AaPp][Mm])?$")
@@ -238,12 +232,6 @@ class DatesAndTexts(TableStep):
             return
         table.need([self.column], "column")
         target = self.to.strip() or self.column
-        is_split = self.action in ("rows", "split") and self.separator.strip() == ","
-        if is_split and table.kind(self.column) == "number":
-            table.warn(
-                f'Column "{self.column}" holds numbers, so it has no commas to split at. If '
-                '"10,20" was read as one number, set the column type to text in "read table".'
-            )
         if self.action == "rows":
             is_list = has_lists(table, self.column)
             source = table.column(self.column) if is_list else texts(table, self.column)
@@ -263,16 +251,6 @@ class DatesAndTexts(TableStep):
         if self.action in ("part", "length"):
             code = f"keep_integers({code})"
         yield table.assign({target: code})
-        warn_of_unknown_type(table, target, code)
-
-    def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
-        frame, warnings, code = super()._apply(values)
-        if self.action == "zone":
-            functions()["note_zone"](frame, self.zone.strip(), is_guessed=False)
-        elif "parse_times(" in code:
-            zone = getattr(frame[self.to.strip() or self.column].dtype, "tz", None)
-            functions()["note_zone"](frame, zone, is_guessed=True)
-        return frame, warnings, code
 
     def _of_dates(self, scope: Scope) -> str:
         column = scope.column(self.column, None)
@@ -282,7 +260,6 @@ class DatesAndTexts(TableStep):
         if self.action == "part":
             return f"{dates.code}.dt.{_PARTS.get(self.part, self.part)}"
         if self.action == "months":
-            warn_of_unsure_zone(scope.table, dates.code)
             return f"add_months({dates.code}, pd.Series({self.months}, index={scope.table}.index))"
         if self.action == "write":
             if "%" not in self.format:
@@ -299,8 +276,6 @@ class DatesAndTexts(TableStep):
     def _period(self, table: Table, dates: Value) -> str:
         period = _PERIODS[self.period]
         if self.period_zone == "keep":
-            if period != "h":
-                warn_of_unsure_zone(table, dates.code)
             return f"period_start({dates.code}, {literal(period.replace('h', '1h'))})"
         subject = f'The {self.period}s of column "{self.column}"'
         effect = ", so an hour that the clocks repeat becomes one" * (period == "h")
@@ -366,11 +341,6 @@ def read_dates(table: Table, name: str, order: Order, format: str) -> str:
     if unit := _UNITS.get(order):
         source = f'pd.to_numeric({table.column(name)}, errors="coerce")'
         code = f"epoch_times({source}, {unit})"
-        table.warn_if(
-            f"{source}.abs() > {_FAR_NUMBERS[order]}",
-            f'Column "{name}" gives dates more than 1,000 years away, so its numbers may have '
-            'another unit, such as milliseconds. Check "Date format".',
-        )
     else:
         format = format if order == "format" else _guess(table, name, order)
         source = f"{texts(table, name)}.str.strip()"

@@ -8,7 +8,6 @@ from typing import ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import (
-    cells,
     looks_like_numbers,
     read_date,
     read_number,
@@ -120,16 +119,13 @@ class Condition(Item):
         return operate(scope, sign, [column, self._typed(scope.table, text, is_order=is_order)])
 
     def _is_mostly_boolean(self, table: Table) -> bool:
-        """Return whether a true/false column is text because of a few cells, and warn of those."""
+        """Return whether a true/false column is text because of a few cells."""
         if table.frame is None or table.kind(self.column) != "text":
             return False
         column = table.frame[self.column]
         is_boolean = column.astype("string").str.lower().isin(_BOOLEANS).to_numpy(bool)
         is_other = column.notna().to_numpy() & ~is_boolean
-        if not 0 < is_other.sum() < is_boolean.sum():
-            return False
-        table.warn(f'Column "{self.column}" is not all true or false: {cells(column, is_other)}.')
-        return True
+        return bool(0 < is_other.sum() < is_boolean.sum())
 
     def _typed(self, table: Table, text: str, *, is_order: bool = False) -> Value:
         """Return a form value as a constant; the comparison converts it to the column's type."""

@@ -10,9 +10,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.empty_lists import is_blank
 from vgd_kernel.features.tables.nodes._columns import (
-    MAY_BE_TIME,
     dates,
-    formats_differ,
     is_arrow_decimal,
     looks_like_numbers,
     numbers,
@@ -20,8 +18,6 @@ from vgd_kernel.features.tables.nodes._columns import (
     read_number,
     type_warnings,
     warn_of_floats,
-    warn_of_lost_zeros,
-    zero_note,
     zone_warning,
 )
 from vgd_kernel.features.tables.nodes._expression_values import Scope
@@ -55,6 +51,7 @@ _NO_SECOND_TABLE = "No second table is selected. Choose one of the two nodes con
 _MATCHES = {"how": ["left", "inner", "right", "outer", "semi", "anti", "asof"]}
 _AS_OF = {"how": ["asof"]}
 _DIFFERENCES = {"case": "case", "spaces": "spaces", "type": "number format"}
+_MAY_BE_TIME = "^[-+]?[0-9]+(?::|.?[AaPp][.Mm])"
 _ORDINALS = ("first", "second", "third", "fourth", "fifth")
 
 How = Literal["left", "inner", "right", "outer", "semi", "anti", "append", "asof", "cross"]
@@ -316,13 +313,6 @@ def appended(*tables: Table) -> Iterator[str]:
                     f'Column "{name}" has type {kind} in {where} and {table.kind(name)} in '
                     f'{which.removesuffix(" table")}. Convert it with "clean table".'
                 )
-    notations = [functions()["notations"](frame) for _, _, frame in filled]
-    for name in dict.fromkeys(name for each in notations for name in each):
-        if len(units := {each.get(name, "") for each in notations} - {""}) > 1:
-            tables[0].warn(
-                f'Column "{name}" had the units {quoted(sorted(units))} in its files, but has only '
-                'numbers now. Set the column type to text or number in "read table".'
-            )
     decimals = {
         x
         for each in tables
@@ -401,8 +391,6 @@ def joined(left: Table, right: Table, keys: Mapping[str, str], node: JoinTables)
     ignore = [name for name, is_on in zip(_DIFFERENCES, choices, strict=True) if is_on]
     for name, partner in keys.items():
         _check_types(left, name, right, partner)
-        if not node.ignoreType:
-            _check_zeros((left, name), (right, partner))
     if renames := _renames(left, right, keys, is_merged=how not in ("semi", "anti")):
         second += f".rename(columns={literal(renames)})"
     if left.frame is not None and right.frame is not None:
@@ -482,15 +470,6 @@ def _check_types(left: Table, name: str, right: Table, other: str) -> None:
         )
 
 
-def _check_zeros(*sides: tuple[Table, str]) -> None:
-    """Warn if keys such as 3.1 and 3.10 may be confused, because one side holds numbers."""
-    notes = [zero_note(*side) for side in sides]
-    has_text = any(table.kind(name) == "text" for table, name in sides)
-    for (table, name), note in zip(sides, notes, strict=True):
-        if note and (has_text or (note != "pointed" and formats_differ(notes))):
-            warn_of_lost_zeros(table, name, "the key 3.10 matches 3.1 in the other table")
-
-
 def _check_keys(
     left: Table, second: pd.DataFrame, names: list[str], node: JoinTables, ignore: list[str]
 ) -> None:
@@ -521,7 +500,7 @@ def _may_be_near(unmatched: pd.Series[Any], right_keys: pd.Series[Any]) -> bool:
 
     def outline(key: object) -> str:
         text = "".join(str(key).split()).casefold()
-        if re.match(MAY_BE_TIME, text):
+        if re.match(_MAY_BE_TIME, text):
             return ":"
         return text.strip("+-0.") if text.lstrip("+-")[:1].isdigit() else text
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from typing import Any, Literal
+from collections.abc import Iterator
+from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import formats_differ, texts, type_warnings
+from vgd_kernel.features.tables.nodes._columns import texts, type_warnings
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import (
@@ -17,7 +17,7 @@ from vgd_kernel.features.tables.nodes._summaries import (
     Summary,
     aggregated,
 )
-from vgd_kernel.features.tables.nodes._table import Table, kind_of, literal, quoted
+from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import groups_in_order
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, Phrase, text_field
@@ -108,16 +108,6 @@ class PivotTable(TableStep):
                 parts = [before[name] for name in self.columns or before if name not in rows]
                 name = self.valuesTo.strip() or "value"
                 table.warn(*type_warnings(name, parts, table.frame[name].dtype))
-                _warn_of_numbers_as_text(table, name, parts)
-
-    def _apply(self, values: Sequence[Any]) -> tuple[Any, list[str], str]:
-        frame, warnings, code = super()._apply(values)
-        if "melt_columns(" in code and hasattr(before := values[0], "select_dtypes"):
-            notes = functions()["zero_notes"](before)
-            floats = before.select_dtypes("float").columns.difference(self.rows, sort=False)
-            if formats_differ([notes.get(x, "") for x in floats if x in (self.columns or floats)]):
-                functions()["note_zeros"](frame, {self.valuesTo.strip() or "value": "merged"})
-        return frame, warnings, code
 
     def _pivot(self, table: Table, rows: list[str]) -> Iterator[str]:
         (heading,) = table.need([self.column], "column")
@@ -183,14 +173,3 @@ class PivotTable(TableStep):
         chosen = f", value_vars={literal(columns)}" if columns else ""
         labels = f"var_name={literal(names)}, value_name={literal(values)}"
         return f"melt_columns({table}, id_vars={ids}{chosen}, {labels})"
-
-
-def _warn_of_numbers_as_text(table: Table, name: str, parts: list[Any]) -> None:
-    strings = (each for each in parts if kind_of(each) == "text")
-    if any(kind_of(each) == "number" for each in parts) and (
-        names := [x.name for x in strings if functions()["matching_share"](x, r"-?[\d.,]*\d")]
-    ):
-        table.warn(
-            f'Column "{name}" has numbers, and text from {quoted(names)}, so 100 and "100" are '
-            'different values. Convert it to numbers or text with "clean table".'
-        )

@@ -7,7 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.nodes._columns import dates, warn_of_unsure_zone, without_zone
+from vgd_kernel.features.tables.nodes._columns import dates, without_zone
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import METHODS, aggregated
@@ -116,8 +116,6 @@ class Resample(TableStep):
         """Return the code of the times, with their zone if the periods keep it."""
         times = dates(table, name, "column")
         is_long = not functions()["is_elapsed_period"](self._frequency())
-        if is_long:
-            warn_of_unsure_zone(table, times)
         if self.period_zone == "keep" or (self.period_zone == "warn" and not is_long):
             return times
         subject = f'The periods of column "{name}"'

@@ -275,7 +275,6 @@ def nearest_positions(sides: list[Any], **options: Any) -> Any:
 
 __all__ = (
     "add_matches",
-    "clock_keys",
     "has_clocks",
     "has_match",
     "join_nearest",

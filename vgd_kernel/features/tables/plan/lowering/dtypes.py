@@ -16,13 +16,9 @@ import polars as pl
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
-    notations,
-    note_columns,
-    note_zeros,
     stored_nans,
     to_arrow,
     uuid_array,
-    zero_notes,
 )
 from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
@@ -123,10 +119,7 @@ def make_probe(
         known = dtype.categories if isinstance(dtype, pd.CategoricalDtype) else column.dropna()
         values = WORDS if is_strings(column) else ((list(known[:_ROWS]) or [None]) * _ROWS)[:_ROWS]
         columns[name] = _column(list(values), dtype, has_gap)
-    probe = pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
-    note_zeros(probe, zero_notes(like))
-    note_columns(probe, "notation", notations(like))
-    return probe
+    return pd.DataFrame(columns, index=pd.RangeIndex(_ROWS), copy=False)
 
 
 @lru_cache(256, typed=True)

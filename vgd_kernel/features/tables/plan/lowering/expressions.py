@@ -196,14 +196,14 @@ class Translator:
                     raise NotLowered("It compares text with a time.")
                 for side in (left, right) if hasattr(self.value(right), "name") else (left,):
                     name = self.value(side).name
-                    self.checks.append(holds_words(name, is_ordered=False, is_compared=True))
+                    self.checks.append(holds_words(name, is_compared=True))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("make_dates"), parts):
                 dates = self._in_batches(node, value)
                 has_parts = pl.all_horizontal(self.term(x).exact.is_not_null() for x in parts)
-                is_wrong = has_parts & (dates.exact.is_null() | (self.term(parts[0]).exact < 100))
-                self.checks.append(refuse_if(is_wrong.sum(), "Some dates are doubtful."))
+                is_wrong = has_parts & dates.exact.is_null()
+                self.checks.append(refuse_if(is_wrong.sum(), "Some dates are invalid."))
                 return dates
             case ast.Call(ast.Name("iso_dates"), [column]):  # `_parsed` refuses other notations
                 return self.term(column)
@@ -211,9 +211,7 @@ class Translator:
                 return self.term(column)
             case ast.Call(ast.Name("expect_text" | "as_listed_dates" as name), [column, *_]):
                 is_compared = name != "expect_text"
-                self.checks.append(
-                    holds_words(value.name, is_ordered=False, is_compared=is_compared)
-                )
+                self.checks.append(holds_words(value.name, is_compared=is_compared))
                 self.is_row_wise = False
                 return self.term(column)
             case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):
@@ -252,7 +250,7 @@ class Translator:
         if is_date and f"{TABLE}[" not in code:
             translator = Translator(self._probe)
             translator.term(node)
-            if translator.is_row_wise and value.iloc[0].year >= 100:  # earlier ones get a warning
+            if translator.is_row_wise:
                 return Term(value.iloc[0])
         return self.term(node)
 

@@ -31,7 +31,6 @@ from vgd_kernel.features.tables.plan.lowering.ordering import (
     may_be_number,
     sort_distinct,
     sort_key,
-    spells_times_alike,
     with_text_ranks,
 )
 from vgd_kernel.features.tables.plan.lowering.query import (
@@ -211,7 +210,6 @@ def lower_group(step: GroupRows, source: Query, *, result: pd.DataFrame) -> Quer
         "order",
         reads=None,
         renumbers=True,
-        checks=[spells_times_alike(name) for name in names if is_text(probe[name])],
     )
     query = fitted_sums(query, sums) if sums else query
     return _in_key_order(query, probe, names) if names else query

@@ -7,14 +7,6 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 import polars as pl
 
-from vgd_kernel.features.tables.nodes._columns import (
-    INTEGER_TEXT,
-    MAY_BE_TIME,
-    respelled_times,
-    text_order_warning,
-    unclear_date,
-    unclear_dates_warning,
-)
 from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK, UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
@@ -41,7 +33,7 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 
-def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False) -> Check:
+def holds_words(name: str, *, is_compared: bool = False) -> Check:
     """Return a check that pandas does not take a text column for numbers or times."""
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
@@ -49,15 +41,10 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
         is_filled = pl.col(name).str.contains(r"[^\s\x1c-\x1f]")
-        is_date = pl.col(name).str.contains(rf"^\s*{unclear_date(is_compared=is_compared)}\s*$")
-        is_integer = pl.col(name).str.contains(f"^{INTEGER_TEXT}$")
-        lengths = pl.when(is_integer).then(pl.col(name).str.len_chars())
         return table.select(
-            rows=(may_be_number(pl.col(name)) | is_date).sum(),
-            dates=is_date.sum(),
+            rows=may_be_number(pl.col(name)).sum(),
             clocks=pl.col(name).str.contains(rf"^\s*{CLOCK}\s*$").sum() if is_compared else 0,
             filled=is_filled.sum(),
-            spread=(lengths.max() - lengths.min()).fill_null(0),
         )
 
     def judge(evidence: Evidence) -> list[str]:
@@ -67,23 +54,9 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
             kind = order_kind(values, is_compared)
             if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
-        warnings = []
-        if (is_ordered or is_compared) and evidence.counts["dates"]:
-            warnings.append(unclear_dates_warning(name))
-        if is_ordered and evidence.counts["spread"]:
-            warnings.append(text_order_warning(name))
-        return warnings
+        return []
 
     return Check(measure, judge)
-
-
-def spells_times_alike(name: str) -> Check:
-    """Return the check for `respelled_times` in an operation's result."""
-    may_be_time = pl.col(name).str.contains(MAY_BE_TIME)
-    return Check(
-        lambda table, _: table.select(name).filter(may_be_time).unique(),
-        lambda x: respelled_times(name, x.rows[name].to_pandas()) if x.rows.height else [],
-    )
 
 
 def sort_key(probe: pd.DataFrame, name: str) -> pl.Expr:

@@ -11,8 +11,6 @@ from collections.abc import Mapping, Sequence
 
 import pandas as pd
 
-from vgd_kernel.features.tables.nodes._columns import LOST_NOTATION, LOST_ZEROS
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import notations, zero_notes
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
@@ -48,14 +46,6 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
             if str(other) == str(error):
                 raise
         raise NotLowered("Converting a column's type depends on all of its values.") from None
-
-
-def spelling_warnings(step: TableStep, probes: Sequence[pd.DataFrame]) -> list[str]:
-    """Return the step's warnings about spellings that the reader dropped, which need no rows."""
-    if not any(zero_notes(each) or notations(each) for each in probes):
-        return []
-    warnings = _for_probes(step).apply(*(parsable(step, each) for each in probes))[1]
-    return [text for text in warnings if LOST_ZEROS in text or LOST_NOTATION in text]
 
 
 def code_of(step: TableStep, table: Table) -> list[str]:

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import VARIES, Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
-from vgd_kernel.features.tables.nodes.clean_table import BECAME_FLOATS, LOST_DECIMALS, CleanTable
+from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, make_probe
 from vgd_kernel.features.tables.plan.lowering.expressions import Translator
 from vgd_kernel.features.tables.plan.lowering.ordering import may_be_number
@@ -55,8 +55,6 @@ def lower_code(step: TableStep, source: Query) -> Query:
         warnings = step.apply(source.sample.head(0))[1] if reference.warnings else []
     except FieldError:
         raise NotLowered("The formula's types depend on the text in its columns.") from None
-    # without rows, a column of Python's decimals has no type
-    warnings += [x for x in reference.warnings if LOST_DECIMALS in x and x not in warnings]
     if warnings:
         check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings)
         query = Query(lambda table: table, [query], checks=[check])
@@ -93,7 +91,7 @@ def _finding_gaps(step: TableStep, source: Query, code: str) -> Query:
         evidence.gaps.update(name for name in names if evidence.counts[name])
         if floats - evidence.gaps:
             raise NotLowered("An integer column has no empty cells, so it must not become floats.")
-        return [text for text in step.apply(probe)[1] if BECAME_FLOATS in text] if floats else []
+        return []
 
     check = Check(lambda table, _: table.select(counts), judge)
     return Query(lambda table: table, [source], reads=frozenset(names), checks=[check])

@@ -28,7 +28,6 @@ from vgd_kernel.features.tables.plan.lowering.joins import lower_append, lower_j
 from vgd_kernel.features.tables.plan.lowering.ordering import lower_sort
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
-    Check,
     NotLowered,
     Probes,
     Query,
@@ -36,7 +35,6 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 from vgd_kernel.features.tables.plan.lowering.reference import (
     next_probe,
     result_of,
-    spelling_warnings,
 )
 from vgd_kernel.features.tables.plan.lowering.row_steps import (
     lower_add_column,
@@ -116,9 +114,6 @@ def _lower(step: TableStep, inputs: Sequence[Query]) -> Query:
         raise NotLowered("Only pandas can run this step on these column types.") from error
     if names != list(wide.columns):
         raise NotLowered("The columns of its result depend on the rows.")
-    if warnings := spelling_warnings(step, samples):
-        check = Check(lambda table, _: table.head(0).select(pl.len()), lambda _: warnings, rank=-1)
-        query = Query(lambda table: table, [query], checks=[check])
     query = _attributed(query, step, {each: each for each in inputs})
     probes = inputs[0].probes
     if not isinstance(step, FilterRows | SortRows):  # which change no column
