@@ -5,12 +5,12 @@ The fields that read columns are those that the step's form declares with a colu
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.features.tables.columns import col, formula_of
 from vgd_kernel.features.tables.form_rows import is_shown
-from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
+from vgd_kernel.features.tables.nodes._expression_parser import parse
 from vgd_kernel.features.tables.nodes._frames import names
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
@@ -109,18 +109,11 @@ def renamed_formula(text: str, renames: Renames) -> str:
     """
     if not text.strip():
         return text
-    places = {each.span: each.value for each in _columns_in(parse(text)) if each.span}
+    places = {each.span: each.value for each in parse(text).find("column") if each.span}
     for (start, end), name in sorted(places.items(), reverse=True):
         if name in renames:
             text = text[:start] + formula_of(col(renames[name])) + text[end:]
     return text
-
-
-def _columns_in(syntax: Syntax) -> Iterator[Syntax]:
-    if syntax.form == "column":
-        yield syntax
-    for part in syntax.parts:
-        yield from _columns_in(part)
 
 
 def output_renames(before: Node, after: Node, renames: Renames) -> dict[str, str]:

@@ -13,9 +13,7 @@ from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.inspection.function_previews import sandboxed_call
 from vgd_kernel.features.tables.nodes._file_rows import (
     keeps_index,
-    renumber,
-    renumber_chart,
-    renumbering,
+    numbered_by,
 )
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes.pipe import Pipe
@@ -209,16 +207,13 @@ class Upstream:
         if (is_second := getattr(config, "is_second", None)) and len(arrivals) == 2:
             in_order = sorted(arrivals, key=lambda each: is_second(each.node, each.msg))
             jumps = [jumps_in(each.lines) for each in in_order]
-        with renumbering(*jumps):
+        with numbered_by(*jumps):
             if isinstance(config, Pipe) and self.sandboxes:
                 call = sandboxed_call(config, node, self.plan, self.policy, self.sandboxes)
                 preview = config.preview(arrivals, call)
             else:
                 preview = config.preview(arrivals)
         self._lines[node.id] = lines if keeps_index(config) else preview.lines
-        notes = [renumber(note, *jumps) for note in preview.notes]
-        figure = preview.figure and renumber_chart(preview.figure, jumps[0])
-        preview = replace(preview, notes=notes, figure=figure)
         table = preview.table
         return (
             preview if table is None else replace(preview, table=functions()["as_objects"](table))

@@ -15,9 +15,17 @@ from decimal import Decimal
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
+from vgd_kernel.features.tables.nodes._code_tree import columns_in
+from vgd_kernel.features.tables.nodes._file_rows import row_name
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Table, is_code_name, literal, quoted
+from vgd_kernel.features.tables.nodes._table import (
+    ColumnTypeError,
+    Table,
+    is_code_name,
+    literal,
+    quoted,
+)
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
 from vgd_kernel.model.units.times import zone_name
@@ -87,7 +95,7 @@ def warn_of_rounding(table: Table, code: str, name: str | None = None) -> None:
     shortest = pa.array(values[is_long]).cast("string").to_pandas().array
     suspects = map(exact, strings[strings.str.rstrip("0") != shortest].unique())
     if any(number and number != exact(float(number)) for number in suspects):
-        names = quoted(x for x in frame.columns if table.column(x) in code)
+        names = quoted(columns_in(code))
         table.warn(
             f"The text in {names or 'the formula'} has more digits than a number can hold, so it "
             "was rounded to about 16 digits, and different values may become equal. To keep them, "
@@ -296,7 +304,6 @@ def parsed_dates(table: Table, name: str, code: str, advice: str, field: str) ->
                 f'Column "{name}" has UTC offsets of several time zones, so its times were '
                 'converted to UTC and may fall on other days. Choose a zone with "dates and text".'
             )
-    code = f"pd.to_datetime({code})"  # shows the result cache that a cell may say "now"
     return converted(table, name, code, "date", advice, field)
 
 
@@ -397,9 +404,9 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     is_read = evaluate(code, {table.name: table.frame}).notna().to_numpy()
     is_lost = column.notna().to_numpy() & ~is_read
     is_lost[is_lost] = (column[is_lost].astype("string").str.strip() != "").to_numpy(bool)
-    lost, places = int(is_lost.sum()), cells(column, is_lost, table.after_row)
+    lost, places = int(is_lost.sum()), cells(column, is_lost, is_second=table.is_second)
     if lost > is_read.sum():
-        error = FieldError(
+        error = ColumnTypeError(
             f'Column "{name}" contains {places} instead of {noun}s. {advice}',
             field=field,
         )
@@ -426,7 +433,7 @@ def minutes_caveat(name: str, texts: pd.Series[Any]) -> str:
     )
 
 
-def cells(column: pd.Series[Any], mask: Any, after_row: str = "") -> str:
+def cells(column: pd.Series[Any], mask: Any, *, is_second: bool = False) -> str:
     """Return ``"n/a" in row 3`` for the first cells in a boolean mask.
 
     Steps keep the index, so rows have the numbers that they had when the table was read.
@@ -435,7 +442,7 @@ def cells(column: pd.Series[Any], mask: Any, after_row: str = "") -> str:
     named = []
     for place in places[:_NAMED_CELLS]:
         row = column.index[place] if column.index.dtype.kind in "iu" else place
-        named.append(f'"{str(column.iloc[place])[:40]}" in row {row + 1}{after_row}')
+        named.append(f'"{str(column.iloc[place])[:40]}" in {row_name(row, is_second=is_second)}')
     rest = len(places) - _NAMED_CELLS
     return ", ".join(named) + (f" and {rest:,} more" if rest > 0 else "")
 
@@ -443,8 +450,11 @@ def cells(column: pd.Series[Any], mask: Any, after_row: str = "") -> str:
 def _type_error(table: Table, name: str, expected: str, advice: str, field: str) -> FieldError:
     assert table.frame is not None, "only a known table has a wrong type"
     column = table.frame[name]
-    seen = cells(column, column.notna().to_numpy(), table.after_row) or f"{table.kind(name)} values"
-    error = FieldError(
+    seen = (
+        cells(column, column.notna().to_numpy(), is_second=table.is_second)
+        or f"{table.kind(name)} values"
+    )
+    error = ColumnTypeError(
         f'Column "{name}" contains {seen} instead of {expected}. {advice}', field=field
     )
     error.bad_rows = bad_rows(table.frame, name, column.notna().to_numpy())

@@ -20,6 +20,7 @@ from typing import Annotated, Any
 
 from pydantic import AfterValidator, ValidationInfo
 
+from vgd_kernel.features.tables.nodes._code_tree import callee, tree_of
 from vgd_kernel.features.tables.nodes._columns import (
     LongNumber,
     looks_like_numbers,
@@ -47,6 +48,11 @@ from vgd_kernel.model.python.syntax import parse_python
 
 _MAX_CODE_LENGTH = 50_000
 """Some functions write an argument twice, so that nesting them doubles the code each time."""
+
+_SPARE_NESTING = 40
+"""The levels that are left for the code around a formula; Python allows 200."""
+
+_MAX_NESTED_CALLS = 10
 
 _ARITHMETIC: dict[str, tuple[Binding, Callable[[Any, Any], Any]]] = {
     "+": (Binding.SUM, operator.add), "-": (Binding.SUM, operator.sub),
@@ -107,10 +113,21 @@ def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value
         value = operate(scope, syntax.value, parts, syntax.span)
         if is_rounded and syntax.value == "-":
             value = _precise_difference(scope, syntax, value)
-    if len(value.code) > _MAX_CODE_LENGTH or re.match(r"(\w*\(){150}", value.code):
+    if _is_too_complex(value.code):
         advice = "Split it across several nodes."
         raise scope.wrong("The expression is too complex", advice, syntax.span)
     return replace(value, span=syntax.span)
+
+
+def _is_too_complex(code: str) -> bool:
+    """Return whether code is too long, or too close to Python's limit on nesting."""
+    if len(code) > _MAX_CODE_LENGTH:
+        return True
+    try:
+        parse_python("(" * _SPARE_NESTING + code + ")" * _SPARE_NESTING, mode="eval")
+    except (SyntaxError, RecursionError, MemoryError):  # the last is the parser's stack overflow
+        return True
+    return False
 
 
 def _precise_difference(scope: Scope, syntax: Syntax, value: Value) -> Value:
@@ -378,10 +395,11 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
 
 def _chained(helper: str, left: Value, sign: str, right: Value) -> str:
     """Return a call of a helper. Python limits nesting, so a long chain extends the last call."""
-    if left.within().startswith(f"{helper}(" * 10):
-        match parse_python(left.code, mode="eval").body:
-            case ast.Call(ast.Name()):
-                return f'{left.code[:-1]}, "{sign}", {right.code})'
+    node, depth = tree_of(left.code), 0
+    while isinstance(node, ast.Call) and callee(node) == helper:
+        node, depth = node.args[0], depth + 1
+    if depth >= _MAX_NESTED_CALLS:
+        return f'{left.code[:-1]}, "{sign}", {right.code})'
     return f'{helper}({left.code}, "{sign}", {right.code})'
 
 

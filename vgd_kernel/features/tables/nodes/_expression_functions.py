@@ -79,6 +79,7 @@ class Function:
         kind: The result's type; ``unknown`` means that of the first argument.
         code: A template with ``{0}``, ``{1}`` and ``{table}``, or a code generator.
         is_single: The result is a scalar.
+        is_integer: The result has integers, which become nullable beside empty cells.
     """
 
     signature: str
@@ -86,6 +87,7 @@ class Function:
     kind: Kind
     code: str | Write
     is_single: bool = False
+    is_integer: bool = False
 
     @property
     def parameters(self) -> list[str]:
@@ -145,7 +147,7 @@ def _by_row(scope: Scope, name: str, arguments: Sequence[Value]) -> Value:
 def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[Value]) -> Value:
     function = FUNCTIONS[name]
     kind, codes, is_decimal, parameters = function.kind, [], False, function.parameters
-    scope.may_gain_na |= "keep_integers" in template
+    scope.may_gain_na |= function.is_integer
     if arguments:
         first = scope.as_time(arguments[0]) if name in _OF_DURATIONS else arguments[0]
         if first.kind == "duration" and name in (*_OF_DURATIONS, "rank"):
@@ -188,6 +190,8 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     if name in ("mean", "median", "std") and _lacks_values(scope, codes[0], 1 + (name == "std")):
         return Value(f'column_summary({codes[0]}, "{name}")', kind)
     code = template.format(*codes, table=scope.table)
+    if function.is_integer:
+        code = f"keep_integers({code})"
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
@@ -490,7 +494,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("running_sum(number)", "The sum up to this row; missing where the value is.", "number",
        "column_sum({0}, running=True)"),
     _F("rank(number)", "The rank; the largest value is 1.", "number",
-       "keep_integers(column_rank({0}))"),
+       "column_rank({0})", is_integer=True),
     _F("previous(value, count=1)", "The value from a previous row.", "unknown", _previous),
     _F("row_number()", "The row number, starting at 1.", "number",
        "pd.Series(1, index={table}.index).cumsum()"),
@@ -499,7 +503,7 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("upper(text)", "Converts to uppercase.", "text", "{0}.str.upper()"),
     _F("trim(text)", "Removes leading and trailing spaces.", "text", "{0}.str.strip()"),
     _F("length(text)", "The number of characters, or of list items.", "number",
-       "keep_integers({0}.str.len())"),
+       "{0}.str.len()", is_integer=True),
     _F("left(text, count)", "The first characters.", "text", "{0}.str.slice(0, {1})"),
     _F("right(text, count)", "The last characters.", "text", "{0}.str.slice(-{1})"),
     _F("substring(text, start, count)", "Extracts a substring; positions start at 1.", "text",
@@ -521,19 +525,19 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("like(text, pattern)", "SQL's LIKE: % is any text and _ any character; case matters.",
        "boolean", _like("s")),
     _F("ilike(text, pattern)", "The same as like, but ignores case.", "boolean", _like("si")),
-    _F("year(date)", "The year.", "number", "keep_integers({0}.dt.year)"),
-    _F("quarter(date)", "The quarter, 1 to 4.", "number", "keep_integers({0}.dt.quarter)"),
-    _F("month(date)", "The month, 1 to 12.", "number", "keep_integers({0}.dt.month)"),
-    _F("day(date)", "The day of the month.", "number", "keep_integers({0}.dt.day)"),
+    _F("year(date)", "The year.", "number", "{0}.dt.year", is_integer=True),
+    _F("quarter(date)", "The quarter, 1 to 4.", "number", "{0}.dt.quarter", is_integer=True),
+    _F("month(date)", "The month, 1 to 12.", "number", "{0}.dt.month", is_integer=True),
+    _F("day(date)", "The day of the month.", "number", "{0}.dt.day", is_integer=True),
     _F("weekday(date)", (
 "The day of the week: 1 (Monday) to 7 (Sunday)."
-), "number", "keep_integers({0}.dt.day_of_week + 1)"),
-    _F("hour(date)", "The hour, 0 to 23.", "number", "keep_integers({0}.dt.hour)"),
-    _F("minute(date)", "The minute, 0 to 59.", "number", "keep_integers({0}.dt.minute)"),
+), "number", "{0}.dt.day_of_week + 1", is_integer=True),
+    _F("hour(date)", "The hour, 0 to 23.", "number", "{0}.dt.hour", is_integer=True),
+    _F("minute(date)", "The minute, 0 to 59.", "number", "{0}.dt.minute", is_integer=True),
     _F("week(date)", "The ISO week, 1 to 53.", "number",
-       "keep_integers({0}.dt.isocalendar().week)"),
+       "{0}.dt.isocalendar().week", is_integer=True),
     _F("iso_year(date)", "The year that the ISO week belongs to.", "number",
-       "keep_integers({0}.dt.isocalendar().year)"),
+       "{0}.dt.isocalendar().year", is_integer=True),
     _F("add_months(date, months)", "Adds months; January 31 plus 1 is the end of February.",
        "date", _add_months),
     _F("duration(text)", 'Parses text such as "7:30" or "90min"; a number is days.', "duration",

@@ -84,6 +84,17 @@ class Syntax:
     span: Span | None = None
     has_double_quotes: bool = False
 
+    def find(self, form: str) -> Iterator[Syntax]:
+        """Yield the nodes of one type in this tree."""
+        if self.form == form:
+            yield self
+        for part in self.parts:
+            yield from part.find(form)
+
+    def has(self, form: str, *values: str) -> bool:
+        """Return whether the tree has one of some calls, operators or columns."""
+        return any(node.value in values for node in self.find(form))
+
 
 class _Token(NamedTuple):
     kind: str

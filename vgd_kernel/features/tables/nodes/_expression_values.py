@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import ast
+import math
 import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
@@ -12,10 +14,11 @@ from enum import IntEnum
 from typing import Any
 
 from vgd_kernel.features.tables.nodes import _columns
+from vgd_kernel.features.tables.nodes._code_tree import calls_in, columns_in
 from vgd_kernel.features.tables.nodes._expression_parser import Span, wrong
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
-from vgd_kernel.features.tables.nodes._table import Kind, MissingColumnError, Table, literal
+from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 
@@ -26,7 +29,7 @@ _SHORT_CODE = 1000
 
 _PARSERS = {
     "number": "parse_numbers(plain_numbers({}))",
-    "date": "pd.to_datetime(parse_times(iso_dates({})))",
+    "date": "parse_times(iso_dates({}))",
     "duration": "parse_durations({})",
 }
 
@@ -112,7 +115,8 @@ def constant(value: Any, span: Span | None = None) -> Value:
     """Return a number, string, boolean or None as a `Value`."""
     kinds: dict[type, Kind] = {bool: "boolean", int: "number", float: "number", str: "text"}
     code = "np.nan" if value is None else literal(value)
-    binding = Binding.SIGN if code.startswith("-") else Binding.ATOM
+    is_negative = isinstance(value, int | float) and math.copysign(1, value) < 0
+    binding = Binding.SIGN if is_negative else Binding.ATOM
     kind = kinds.get(float if isinstance(value, float) else type(value), "unknown")
     return Value(code, kind, binding, is_single=True, constant=value, span=span)
 
@@ -148,9 +152,7 @@ class Scope:
     def placed(self, error: FieldError, span: Span | None) -> FieldError:
         """Add the position in the expression to an error about a column."""
         placed = self.wrong(f"{error.seen}, used" if span else error.seen, error.remedy, span)
-        if isinstance(error, MissingColumnError):
-            return MissingColumnError(str(placed), field=placed.field, span=placed.span)
-        return placed
+        return type(error)(str(placed), field=placed.field, span=placed.span)
 
     def column(self, name: str, span: Span | None) -> Value:
         """Return a column.
@@ -326,7 +328,8 @@ class Scope:
 
     def has_floats(self, code: str) -> bool:
         """Return whether some part of the code calculates with both decimals and floats."""
-        return any(part in code and self.padded(part) != part for part in self._operands)
+        parts = (ast.get_source_segment(code, call) for call in calls_in(code, "decimal_math"))
+        return any(part and self.padded(part) != part for part in parts)
 
     def series(self, value: Value) -> Value:
         """Broadcast a scalar value to a Series."""
@@ -353,9 +356,7 @@ class Scope:
             raise self._type_error(kind, value)
         if value.column is not None:
             try:
-                result = self._column_to(kind, value, value.column, is_check=is_check)
-                code = result.code.replace(self.table.column(value.column), value.code, 1)
-                return replace(result, code=code)  # with its guard
+                return self._column_to(kind, value, value.column, is_check=is_check)
             except FieldError as error:
                 raise (error if error.span else self.placed(error, value.span)) from None
         return self._calculated_to(kind, value)
@@ -372,10 +373,12 @@ class Scope:
         for condition in self.conditions:
             is_lost &= evaluate(condition, frames)
         if is_lost.any():
-            places = _columns.cells(texts, is_lost.to_numpy(bool, na_value=False), table.after_row)
+            places = _columns.cells(
+                texts, is_lost.to_numpy(bool, na_value=False), is_second=table.is_second
+            )
             table.warn(f"Text that is not {_NOUNS[kind]} counts as empty: {places}.")
         if kind == "number":
-            used = (name for name in table.frame.columns if table.column(name) in text.code)
+            used = iter(columns_in(text.code))
             _columns.warn_of_unclear_separator(table, next(used, "the result"), texts)
             _columns.warn_of_rounding(table, f"plain_numbers({text.code})")
         return Value(code, kind, has_zone=hasattr(results.dtype, "tz"))
@@ -458,8 +461,7 @@ class Scope:
         same = [self.to(kind, value) for value in values]
         if len({value.has_zone for value in same}) > 1:  # then both are read off the wall clock
             if any(not (x.has_zone or x.is_single or x.is_day) for x in same):
-                columns = () if self.table.frame is None else self.table.frame.columns
-                names = (x for x in columns for each in same if self.table.column(x) in each.code)
+                names = (name for each in same for name in columns_in(each.code))
                 self.table.warn(_columns.zone_warning(names))
             typed = [x.code for x in same if x.constant is not UNDEFINED and not x.has_zone]
             zoned = next(value for value in same if value.has_zone)
@@ -505,7 +507,8 @@ class Scope:
         )
 
     def _column_to(self, kind: Kind, value: Value, name: str, *, is_check: bool) -> Value:
-        table, code, has_zone = self.table, value.code, False
+        table = replace(self.table, column_codes={name: value.code})  # which may have a guard
+        code, has_zone = value.code, False
         if table.frame is None:
             return Value(
                 f"pd.to_datetime({code})" if kind == "date" else code, kind, span=value.span

@@ -1,4 +1,4 @@
-"""Replaces the row numbers in a step's warnings and errors with line numbers of the source file.
+"""Names the rows in a step's warnings and errors by their lines in the source file.
 
 A table's index counts the rows that were read, and most steps keep it. Python code may renumber it,
 so the lines are used only if nothing but such steps lies between a step and its reader.
@@ -6,17 +6,15 @@ so the lines are used only if nothing but such steps lies between a step and its
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from typing import Any
+from contextvars import ContextVar
 
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, row_number
 
-_ROW = re.compile(r'(" in row |, starting at row )(\d+)( of the second table)?')
+_jumps: ContextVar[Sequence[Jumps]] = ContextVar("jumps", default=())
 _KEEP_INDEX = frozenset({
     "add column", "check table", "clean table", "dates and texts", "filter rows", "select columns",
     "sort rows", "unique rows",
@@ -35,29 +33,24 @@ def input_jumps(ctx: Context, msg: Message) -> Jumps:
     return jumps_of(senders[0][0], msg) if len(senders) == 1 else ()
 
 
-def renumber(text: str, jumps: Jumps, second: Jumps = ()) -> str:
-    """Replace the 1-based row numbers in a step's warning or error with file line numbers."""
-
-    def line(row: re.Match[str]) -> str:
-        return f"{row[1]}{row_number(int(row[2]) - 1, second if row[3] else jumps)}{row[3] or ''}"
-
-    return _ROW.sub(line, text)
-
-
 @contextmanager
-def renumbering(*jumps: Jumps) -> Iterator[None]:
-    """Apply `renumber` to an error in the block."""
+def numbered_by(*jumps: Jumps) -> Iterator[None]:
+    """Make `row_name` use the lines of a node's first and second table within the block."""
+    token = _jumps.set(jumps)
     try:
         yield
-    except ExpressionError as error:
-        error.args = (renumber(str(error), *jumps),)
-        raise
+    finally:
+        _jumps.reset(token)
 
 
-def renumber_chart(figure: Mapping[str, Any], jumps: Jumps) -> dict[str, Any]:
-    """Return a figure with lines in its subtitle, which warns of bad cells."""
-    title = figure.get("layout", {}).get("title", {})
-    if not jumps or "subtitle" not in title:
-        return dict(figure)
-    title = title | {"subtitle": {"text": renumber(title["subtitle"]["text"], jumps)}}
-    return {**figure, "layout": figure["layout"] | {"title": title}}
+def current_jumps() -> Sequence[Jumps]:
+    """Return the arguments of the enclosing `numbered_by`, for work that is done later."""
+    return _jumps.get()
+
+
+def row_name(index: int, *, is_second: bool = False) -> str:
+    """Return a name such as ``row 3`` for the row with an index."""
+    first, second, *_ = *current_jumps(), (), ()
+    if is_second:
+        return f"row {row_number(index, second)} of the second table"
+    return f"row {row_number(index, first)}"

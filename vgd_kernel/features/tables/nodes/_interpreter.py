@@ -13,9 +13,9 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import Any
 
+from vgd_kernel.features.tables.nodes._code_tree import tree_of
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python.syntax import parse_python
 
 _ATTRIBUTES = frozenset(
     """
@@ -54,7 +54,7 @@ def evaluate(code: str, tables: Mapping[str, Any]) -> Any:
     import pandas as pd
 
     with np.errstate(all="ignore"):  # the root of a negative number is silently NaN
-        return _value(_parsed(code), {"pd": pd, "np": np, **_callables(), **tables})
+        return _value(tree_of(code), {"pd": pd, "np": np, **_callables(), **tables})
 
 
 @lru_cache(maxsize=1)
@@ -68,11 +68,6 @@ def _callables() -> dict[str, Any]:
         "expect_text": lambda values, numeric: values,
     }
     return {**_BUILTINS, **helpers, **unguarded}
-
-
-@lru_cache(maxsize=512)
-def _parsed(code: str) -> ast.expr:
-    return parse_python(code, mode="eval").body
 
 
 def _value(node: ast.expr, names: Mapping[str, Any]) -> Any:

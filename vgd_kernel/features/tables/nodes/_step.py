@@ -10,7 +10,6 @@ A table that comes from large files is deferred, and the step joins its query in
 from __future__ import annotations
 
 import asyncio
-import re
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
@@ -25,14 +24,14 @@ from vgd_kernel.features.tables.nodes._expression_parser import with_variables
 from vgd_kernel.features.tables.nodes._file_rows import (
     input_jumps,
     keeps_index,
-    renumber,
-    renumbering,
+    numbered_by,
 )
-from vgd_kernel.features.tables.nodes._frames import names, table_payload, to_frame, to_table
+from vgd_kernel.features.tables.nodes._frames import names, table_payload, to_table
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._planning import planner_of
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._table import (
     TABLE_COLOR,
     MissingColumnError,
@@ -57,8 +56,6 @@ if TYPE_CHECKING:
 _DATA_ERRORS = (ValueError, TypeError, LookupError, ArithmeticError, AttributeError, RuntimeError)
 """The errors that pandas and Arrow raise for unsuitable values."""
 
-
-_CLOCK = r"(?i)\b(?:now|today)\b"
 
 _LARGE_CELLS = 1_000_000
 _LARGE_TABLES = ThreadPoolExecutor(1, thread_name_prefix="vgd-tables")
@@ -92,11 +89,16 @@ def step_spec(type: str, *, icon: str, tags: tuple[str, ...], **more: Any) -> No
 
 
 class _Code(NamedTuple):
-    """`PandasCode` without the helpers' sources, which are slow to collect."""
+    """`PandasCode` without the helpers' sources, which are slow to collect.
+
+    Attributes:
+        expressions: The value that each line assigns; None if the code needs Python objects.
+    """
 
     lines: list[str]
     frame: pd.DataFrame | None
     hands_on: bool = False
+    expressions: list[str] | None = None
 
 
 class TableStep(Node):
@@ -104,9 +106,13 @@ class TableStep(Node):
 
     @classmethod
     def _with_variables(cls, entry: Any, lookup: Callable[[str], Any]) -> Any:
-        if isinstance(text := entry.get("expression"), str) and "env" in text.lower():
+        if isinstance(text := entry.get("expression"), str):
             return {**entry, "expression": with_variables(text, lookup)}
         return entry
+
+    def reads(self) -> Reads:
+        """Declare the step's inputs. By default it may read anything, so it is never reused."""
+        return Reads(clock=True)
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield pandas expressions, each of which computes the next version of the table.
@@ -154,13 +160,14 @@ class TableStep(Node):
     def _code(self, tables: Sequence[Table], result: str) -> _Code:
         table, *others = (Table(each.name, each.frame, tables[0].warnings) for each in tables)
         table.conditions = tables[0].conditions
-        lines = []
+        lines, expressions = [], []
         try:
             for each, name, code in self._assignments(table, others, result):
                 frames = {known.name: known.frame for known in (*others, table)}
                 is_known = all(frame is not None for frame in frames.values())
                 each.name, each.frame = name, evaluate(code, frames) if is_known else None
                 lines.append(f"{name} = {code}")
+                expressions.append(code)
                 tables[0].line_conditions.append(dict(table.conditions))
                 table.conditions.clear()
         except _DATA_ERRORS as error:
@@ -168,7 +175,8 @@ class TableStep(Node):
                 f"This step failed on the table ({error}). Check the column types; you can "
                 'convert them with "clean table".'
             ) from error
-        return _Code(lines, table.frame, hands_on=table.name != result or not lines)
+        hands_on = table.name != result or not lines
+        return _Code(lines, table.frame, hands_on, expressions)
 
     def _assignments(
         self, table: Table, others: Sequence[Table], result: str
@@ -193,10 +201,6 @@ class TableStep(Node):
         Raises:
             ExpressionError: A value is no table, or the step does not suit it.
         """
-        return self._apply(values)[:2]
-
-    def _apply(self, values: Sequence[Any]) -> tuple[pd.DataFrame, list[str], str]:
-        """Like `apply`, but also return the code that ran."""
         tables = [Table(f"table{at}", to_table(value)) for at, value in enumerate(values)]
         inputs = [each.frame for each in tables]
         try:
@@ -204,13 +208,12 @@ class TableStep(Node):
         except MissingColumnError:
             if not any(map(is_partial, inputs)):
                 raise
-            return self._apply([blank_table() if is_partial(each) else each for each in inputs])
+            return self.apply(*[blank_table() if is_partial(each) else each for each in inputs])
         assert code.frame is not None, "known tables have a known result"
         frame = code.frame.copy(deep=False) if code.frame is values[0] else code.frame
         functions()["with_string_types"](frame, [each.frame for each in tables])
         note_origin(frame, inputs)
-        text = "\n".join(code.lines)
-        return frame, tables[0].warnings, text
+        return frame, tables[0].warnings
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the step's result for the first input table."""
@@ -247,20 +250,23 @@ class TableStep(Node):
         loop, thread = asyncio.get_running_loop(), _LARGE_TABLES if is_large else None
         if is_large:
             ctx.status("blue", "ring", "working")
+        jumps = self.file_lines(ctx, msg)
+
+        def work() -> tuple[pd.DataFrame, list[str]]:
+            with numbered_by(*jumps):
+                return self.apply(*values)
+
         compute = partial(
             reuse_of(ctx, self),
-            lambda: self._apply(values),
-            inputs=values,
-            is_pure=lambda result: not _reads_clock(result[2], values),
+            work,
+            inputs=(*values, jumps),
+            is_pure=lambda _: not self.reads().depends_on_time(map(to_table, values)),
         )
-        jumps = self.file_lines(ctx, msg)
         try:
-            with renumbering(*jumps):
-                frame, warnings, _ = await loop.run_in_executor(thread, compute)
+            frame, warnings = await loop.run_in_executor(thread, compute)
         except ExpressionError as error:
             ctx.status("red", "ring", error.seen)
             raise
-        warnings = [renumber(warning, *jumps) for warning in warnings]
         note_jumps(ctx.id, msg, jumps[0] if keeps_index(self) else ())
         add_warnings(msg, warnings)
         show_result(ctx, counted(len(frame), "row"), warnings, began_s)
@@ -274,17 +280,6 @@ def add_warnings(msg: Message, warnings: Any) -> None:
         earlier = msg.get("warnings")
         earlier = earlier if isinstance(earlier, list) else []
         msg["warnings"] = [*earlier, *(each for each in warnings if each not in earlier)]
-
-
-def _reads_clock(code: str, values: Sequence[Any]) -> bool:
-    """Return whether code depends on the time; pandas also parses "now" and "today"."""
-    if re.search(_CLOCK, code):
-        return True
-    if "to_datetime(" not in code:
-        return False
-    columns = (column for value in values for _, column in to_frame(value).items())
-    texts = (column.astype("string") for column in columns if column.dtype.kind in "OU")
-    return any(column.str.contains(_CLOCK).any() for column in texts)
 
 
 def _plain(table: Table) -> str:

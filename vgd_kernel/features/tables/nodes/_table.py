@@ -13,17 +13,15 @@ import sys
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from difflib import get_close_matches
-from typing import TYPE_CHECKING, Any, Literal, Protocol, runtime_checkable
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol, runtime_checkable
 
+from vgd_kernel.features.tables.nodes._code_tree import columns_in
 from vgd_kernel.features.tables.nodes._helpers import definitions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.preview import FieldError
 
 if TYPE_CHECKING:
     import pandas as pd
-
-VARIES = ".to_frame().nunique() > 1"
-"""Ends a condition of `Table.warn_if` that holds if a column has different values."""
 
 
 Kind = Literal["number", "text", "date", "duration", "boolean", "other", "unknown"]
@@ -41,6 +39,18 @@ _INFERRED: dict[str, Kind] = {
 }  # fmt: skip
 
 
+class RowTest(NamedTuple):
+    """The condition of a warning, which a polars query checks too.
+
+    Attributes:
+        code: Gives a column of booleans, any of which may be true.
+        is_of_variety: The column has any type instead, and the test holds if its values differ.
+    """
+
+    code: str
+    is_of_variety: bool = False
+
+
 @dataclass(slots=True)
 class Table:
     """A variable that holds a table.
@@ -49,17 +59,19 @@ class Table:
         name: The variable, which is also how the table prints in an f-string.
         frame: Its value, never changed in place; None if unknown.
         warnings: Warnings for the user, one sentence each.
-        after_row: Follows the number of a row in messages, to say which table it is in.
-        conditions: The warnings of `warn_if`, by the code of their condition.
+        is_second: It is the second table of a join, which messages about its rows mention.
+        conditions: The warnings of `warn_if`, by their condition.
         line_conditions: Those that concern the input of each line of a step's code.
+        column_codes: The code to use for some columns, such as one with a guard around it.
     """
 
     name: str
     frame: pd.DataFrame | None = None
     warnings: list[str] = field(default_factory=list)
-    after_row: str = ""
-    conditions: dict[str, str] = field(default_factory=dict)
-    line_conditions: list[dict[str, str]] = field(default_factory=list)
+    is_second: bool = False
+    conditions: dict[RowTest, str] = field(default_factory=dict)
+    line_conditions: list[dict[RowTest, str]] = field(default_factory=list)
+    column_codes: Mapping[str, str] = field(default_factory=dict)
 
     def __str__(self) -> str:
         return self.name
@@ -78,7 +90,7 @@ class Table:
 
     def column(self, name: str) -> str:
         """Return the code of a column."""
-        return f"{self.name}[{literal(name)}]"
+        return self.column_codes.get(name, f"{self.name}[{literal(name)}]")
 
     def kind(self, name: str) -> Kind:
         return "unknown" if self.frame is None else kind_of(self.frame[name])
@@ -95,7 +107,7 @@ class Table:
             return code
         from vgd_kernel.features.tables.nodes._helpers.arrow_columns import stored_nans
 
-        used = (x for x in self.frame.columns if isinstance(x, str) and self.column(x) in code)
+        used = (name for name in columns_in(code) if name in self.frame)
         has_nans = any(stored_nans(self.frame[name]) is not None for name in used)
         return f"nan_as_empty({code})" if has_nans else code
 
@@ -103,10 +115,14 @@ class Table:
         """Add warnings, each only once."""
         self.warnings += [each for each in sentences if each not in self.warnings]
 
-    def warn_if(self, condition: str, sentence: str) -> None:
-        """Add a warning if a condition holds for any row; a query checks that too."""
-        self.conditions[condition] = sentence
-        if self.frame is not None and evaluate(condition, {self.name: self.frame}).any():
+    def warn_if(self, code: str, sentence: str, *, is_of_variety: bool = False) -> None:
+        """Add a warning if a `RowTest` holds."""
+        self.conditions[RowTest(code, is_of_variety)] = sentence
+        if self.frame is None:
+            return
+        values = evaluate(code, {self.name: self.frame})
+        holds = values.nunique() > 1 if is_of_variety else values.any()
+        if holds:
             self.warn(sentence)
 
 
@@ -216,6 +232,10 @@ def kind_of(column: pd.Series[Any]) -> Kind:
 
 class MissingColumnError(FieldError):
     """A field names a column that the table does not have."""
+
+
+class ColumnTypeError(FieldError):
+    """The cells of a column cannot be converted to the type that a step needs."""
 
 
 def no_column(name: str, columns: Iterable[Any], *, field: str) -> FieldError:

@@ -8,11 +8,13 @@ from typing import ClassVar, Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._code_tree import calls_in
 from vgd_kernel.features.tables.nodes._columns import cells, read_number
 from vgd_kernel.features.tables.nodes._expression import ExpressionText, operate, value_of
 from vgd_kernel.features.tables.nodes._expression_functions import TERMS
 from vgd_kernel.features.tables.nodes._expression_parser import parse
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError, Term
@@ -109,20 +111,22 @@ class AddColumn(TableStep):
     number: Text = text_field("", title="Number")
     expression: ExpressionText = text_field("", title="Expression")
 
+    def reads(self) -> Reads:
+        if self.mode == "expression":
+            return Reads.of_formula(self.expression)
+        return Reads({self.left, self.right})
+
     def write(self, table: Table) -> Iterator[str]:
         if self.mode == "calculate":
-            value, divides = self._calculated(table), self.operator == "/"
+            value = self._calculated(table)
         elif self.expression.strip():
             value = value_of(Scope(table, "expression"), parse(self.expression))
-            divides = "/" in self.expression
         else:
             return
         if value is None:
             return
         name, code = self.column.strip() or "result", Scope(table, "").stored(value)
-        dtypes = {} if table.frame is None or not value.is_decimal else table.frame.dtypes.to_dict()
-        has_scale = any(literal(x) in code and "decimal" in str(dtypes[x]) for x in dtypes)
-        has_scale |= value.is_decimal and "decimal(" in self.expression.lower()
+        has_scale = value.is_decimal and self._reads_fixed_decimals(table)
         yield table.assign({name: code})
         if value.is_decimal and table.frame is not None and table.frame[name].dtype == object:
             is_infinite = table.frame[name].isin([math.inf, -math.inf]).to_numpy()
@@ -141,14 +145,29 @@ class AddColumn(TableStep):
                     f"infinite: {cells(table.frame[name], is_infinite)}. Use if(…) there."
                 )
         is_loose = has_scale and table.frame is not None and table.frame[name].dtype == object
-        if is_loose and ("decimal_math" in code or "decimal_remainder" in code):
+        if is_loose and calls_in(code, "decimal_math", "decimal_remainder"):
             yield f"note_unscaled({table}, {literal(name)})"
-        if divides and table.frame is not None and table.frame[name].dtype.kind == "f":
+        if self.divides() and table.frame is not None and table.frame[name].dtype.kind == "f":
             import numpy as np
 
             if (is_infinite := np.isinf(table.frame[name].to_numpy(float, na_value=np.nan))).any():
                 places = cells(table.frame[name], is_infinite)
                 table.warn(f'Division by zero in column "{name}": {places}.')
+
+    def divides(self) -> bool:
+        """Return whether the calculation has a division."""
+        if self.mode == "calculate":
+            return self.operator == "/"
+        return bool(self.expression.strip()) and parse(self.expression).has("operator", "/", "//")
+
+    def _reads_fixed_decimals(self, table: Table) -> bool:
+        """Return whether an operand has a declared number of places."""
+        if table.frame is None:
+            return False
+        if self.mode == "expression" and parse(self.expression).has("call", "decimal"):
+            return True
+        names = filter(self.reads().includes, table.frame.columns)
+        return any(table.frame[name].dtype.name.startswith("decimal") for name in names)
 
     def _declared_scale(self, table: Table) -> int | None:
         """Return the number of places if the formula is a call of ``decimal``."""

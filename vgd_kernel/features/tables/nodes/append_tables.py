@@ -7,6 +7,7 @@ from typing import Any, ClassVar
 
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.nodes._planning import hold
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes._warnings import expect_inputs
@@ -39,6 +40,9 @@ class AppendTables(TableStep):
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
     takes_many: ClassVar[bool] = True
+
+    def reads(self) -> Reads:
+        return Reads(())
 
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
         yield from appended(table, *others)

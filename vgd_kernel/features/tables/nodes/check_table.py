@@ -13,9 +13,11 @@ from vgd_kernel.features.tables.nodes._columns import bad_rows, read_number
 from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import is_empty
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
+from vgd_kernel.features.tables.nodes._file_rows import row_name
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, counted, literal, quoted
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
@@ -120,7 +122,7 @@ class Check(Item):
             error.field = f"{field}.{'values' if is_list else 'min'}"
             raise
         for condition, warning in quiet.conditions.items():
-            table.warn_if(condition, warning)
+            table.warn_if(condition.code, warning, is_of_variety=condition.is_of_variety)
         assert claim is not None, "the rule is complete"
         return claim
 
@@ -204,6 +206,11 @@ class CheckTable(TableStep):
             if rule.test in _OF_TABLE and can_be_checked:
                 yield rule.of_table(table, f"rules.{at}")
 
+    def reads(self) -> Reads:
+        if not all(rule.columns for rule in self.rules):
+            return Reads()
+        return Reads({name for rule in self.rules for name in rule.columns})
+
     def write(self, table: Table) -> Iterator[str]:
         """Yield the valid rows."""
         yield from self._table_checks(table)
@@ -223,7 +230,7 @@ class CheckTable(TableStep):
         details = "; ".join(
             f"{text} in {counted(flags.sum(), 'row')}" for text, flags in failed.items()
         )
-        first = f"row {rows.table.index[0] + 1}"
+        first = row_name(rows.table.index[0])
         seen = f"{counted(rows.count, 'row')} failed the check, starting at {first}: {details}."
         if self.action == "fail":
             error = ExpressionError(f"{seen} Fix the data, or route bad rows to the second output.")

@@ -26,8 +26,9 @@ from vgd_kernel.features.tables.nodes._expression import operate
 from vgd_kernel.features.tables.nodes._expression_functions import call
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
 from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import VARIES, Table, literal, quoted
+from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
@@ -184,7 +185,7 @@ class Cleaning(Item):
         method, rest = _FILLS[self.action], ""
         if is_copy := self.action in ("down", "up"):
             code = _with_gaps(table, name)
-            if code.endswith('.isin([""]))'):  # empty strings stay where nothing fills them
+            if _may_have_blanks(table, name):  # they stay where nothing fills them
                 rest = f".fillna({_plain(table, name)})"
             code = f"parse_numbers({code})" if _fills_as_floats(table, name) else code
         else:
@@ -275,6 +276,11 @@ class CleanTable(TableStep):
 
     rules: list[Cleaning] = Field(default=[Cleaning()], title="Rules")
 
+    def reads(self) -> Reads:
+        if not all(rule.columns and rule.action != "blank columns" for rule in self.rules):
+            return Reads()
+        return Reads({name for rule in self.rules for name in (*rule.columns, *rule.by)})
+
     def write(self, table: Table) -> Iterator[str]:
         for at, rule in enumerate(self.rules):
             if rule.needs_numbers():
@@ -300,9 +306,10 @@ def _columns(table: Table) -> list[str]:
 
 def _warn_of_units(table: Table, name: str) -> None:
     table.warn_if(
-        f"number_units({texts(table, name)}){VARIES}",
+        f"number_units({texts(table, name)})",
         f'Column "{name}" has several currencies or units, which its numbers no longer tell '
         'apart. Extract them first with "dates and text".',
+        is_of_variety=True,
     )
 
 
@@ -331,14 +338,19 @@ def _plain(table: Table, name: str) -> str:
     return texts(table, name) if table.kind(name) == "text" else table.column(name)
 
 
+def _may_have_blanks(table: Table, name: str) -> bool:
+    """Return whether the type of a column allows empty strings."""
+    if table.frame is None or table.kind(name) != "text":
+        return False
+    return "" in getattr(table.frame[name].dtype, "categories", [""])
+
+
 def _with_gaps(table: Table, name: str) -> str:
     """Return the code of a column in which empty strings are missing."""
-    if table.frame is not None and "" not in getattr(table.frame[name].dtype, "categories", [""]):
+    if not _may_have_blanks(table, name):
         return table.column(name)
-    code = _plain(table, name)
-    if table.frame is not None and table.kind(name) == "text":
-        return f'{code}.mask({code}.isin([""]))'
-    return code
+    code = texts(table, name)
+    return f'{code}.mask({code}.isin([""]))'
 
 
 def _fills_as_floats(table: Table, name: str) -> bool:

@@ -22,6 +22,7 @@ from vgd_kernel.features.tables.nodes._expression_functions import check_pattern
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.preview import FieldError
@@ -226,6 +227,9 @@ class DatesAndTexts(TableStep):
         title="Fields",
         description='For example, ["kind"]. An empty list means all that occur in the rows.',
     )
+
+    def reads(self) -> Reads:
+        return Reads({self.column})
 
     def write(self, table: Table) -> Iterator[str]:
         if not self.column:

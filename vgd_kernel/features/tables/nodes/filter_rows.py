@@ -21,8 +21,9 @@ from vgd_kernel.features.tables.nodes._expression import (
 from vgd_kernel.features.tables.nodes._expression_functions import TERMS, call
 from vgd_kernel.features.tables.nodes._expression_parser import parse
 from vgd_kernel.features.tables.nodes._expression_values import Scope, Value, constant
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
-from vgd_kernel.features.tables.nodes._table import Table
+from vgd_kernel.features.tables.nodes._table import ColumnTypeError, Table
 from vgd_kernel.features.tables.preview import FieldError, Term
 from vgd_kernel.model import Label, Phrase, Rows, text_field
 from vgd_kernel.model.fields import Item, Text
@@ -83,9 +84,9 @@ class Condition(Item):
         scope.field = f"{field}.{'values' if test == 'in' else 'value'}"
         try:
             claim = self._predicate(scope, test, column)
+        except ColumnTypeError as error:
+            raise FieldError(str(error), field=f"{field}.column") from None
         except FieldError as error:
-            if str(error).startswith("Column"):
-                raise FieldError(str(error), field=f"{field}.column") from None
             raise FieldError(f'Column "{self.column}": {error}', field=error.field) from None
         return claim if claim is None or test == self.test else operate(scope, "not", [claim])
 
@@ -220,6 +221,11 @@ class FilterRows(TableStep):
     rules: list[Condition] = Field(default=[Condition()], title="Rules")
     match: Literal["all", "any"] = Field(default="all", title="Keep rows that match")
     expression: ExpressionText = text_field("", title="Expression")
+
+    def reads(self) -> Reads:
+        if self.mode == "expression":
+            return Reads.of_formula(self.expression)
+        return Reads({rule.column for rule in self.rules})
 
     def write(self, table: Table) -> Iterator[str]:
         scope = Scope(table, "expression")

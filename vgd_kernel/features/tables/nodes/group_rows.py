@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import (
     SUMMARY_LABELS,
@@ -125,6 +126,10 @@ class GroupRows(TableStep):
 
     by: ColumnNames = Field(default=[], title="Group by")
     summaries: list[Figure] = Field(default=[Figure()], title="Aggregations")
+
+    def reads(self) -> Reads:
+        summarized = (name for each in self.summaries for name in (each.column, each.other))
+        return Reads({*self.by, *summarized})
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the table with converted columns where needed, then the groups."""

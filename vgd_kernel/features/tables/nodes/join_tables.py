@@ -24,6 +24,7 @@ from vgd_kernel.features.tables.nodes._expression_values import Scope
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._planning import hold
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings, step_spec
 from vgd_kernel.features.tables.nodes._table import (
     Table,
@@ -192,9 +193,13 @@ class JoinTables(TableStep):
         "", title="Maximum distance", description="A number, or a duration such as 90min or 3 days."
     )
 
+    def reads(self) -> Reads:
+        keys = {name for key in self.keys if key.column for name in (key.column, key.other)}
+        return Reads(keys or None)
+
     def write_with(self, table: Table, others: Sequence[Table]) -> Iterator[str]:
         (second,) = others
-        second.after_row = " of the second table"
+        second.is_second = True
         if self.how == "append":
             yield from appended(table, second)
         elif self.how == "cross":

@@ -9,6 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import texts, type_warnings
 from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import (
     METHODS,
@@ -96,6 +97,11 @@ class PivotTable(TableStep):
     columns: ColumnNames = Field(default=[], title="Columns to unpivot")
     namesTo: Text = text_field("name", title="Name column")  # noqa: N815 - as in flow files
     valuesTo: Text = text_field("value", title="Value column")  # noqa: N815 - likewise
+
+    def reads(self) -> Reads:
+        if self.action == "unpivot":
+            return Reads(self.columns or None)
+        return Reads({*self.rows, self.column, self.values})
 
     def write(self, table: Table) -> Iterator[str]:
         rows = table.need(self.rows, "rows")

@@ -16,7 +16,10 @@ from vgd_kernel.features.tables.nodes._chart_rows import (
     plain_rows,
 )
 from vgd_kernel.features.tables.nodes._figure import Chart, Json, Kind, Summary
-from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumber_chart, renumbering
+from vgd_kernel.features.tables.nodes._file_rows import (
+    input_jumps,
+    numbered_by,
+)
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -216,8 +219,10 @@ class Plot(Node):
             if plain_rows(value) is not None and not (chart.summary or chart.kind == "auto"):
                 return show(msg, *figure_of(value, chart))
             draw = partial(figure_of, value, self._chart(value))
-            with renumbering(jumps := input_jumps(ctx, msg)):
-                figure, count = await asyncio.to_thread(reuse_of(ctx, self), draw, inputs=value)
-            return show(msg, renumber_chart(figure, jumps), count)
+            with numbered_by(jumps := input_jumps(ctx, msg)):
+                figure, count = await asyncio.to_thread(
+                    reuse_of(ctx, self), draw, inputs=(value, jumps)
+                )
+            return show(msg, figure, count)
 
         return of_stream if self.window else ctx.parallel(of_table, at_once=1)

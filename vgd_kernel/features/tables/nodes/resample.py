@@ -9,6 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import dates, without_zone
 from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._summaries import METHODS, aggregated
 from vgd_kernel.features.tables.nodes._table import Table, literal
@@ -89,6 +90,10 @@ class Resample(TableStep):
     period_zone: Literal["warn", "keep", "drop"] = Field(
         default="warn", alias="periodZone", title="Time zone of the period"
     )
+
+    def reads(self) -> Reads:
+        summarized = (name for each in self.summaries for name in (each.column, each.other))
+        return Reads({self.column, *self.by, *summarized})
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the groups, and then those with the missing periods."""

@@ -8,6 +8,7 @@ from typing import Any, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.empty_lists import is_blank, named_table
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal, quoted
 from vgd_kernel.features.tables.preview import FieldError
@@ -86,6 +87,9 @@ class SelectColumns(TableStep):
     action: Literal["keep", "drop", "front"] = Field(default="keep", title="Selected columns")
     columns: ColumnNames = Field(default=[], title="Columns")
     renames: list[Rename] = Field(default=[], title="New names")
+
+    def reads(self) -> Reads:
+        return Reads(())
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the table with the chosen columns, then with their new names."""

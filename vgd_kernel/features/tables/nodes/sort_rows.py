@@ -7,6 +7,7 @@ from typing import Literal
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import sorted_rows
@@ -67,6 +68,9 @@ class SortRows(TableStep):
     by: list[SortKey] = Field(default=[SortKey()], title="Sort by")
     ignoreCase: bool = Field(default=False, title="Ignore case")  # noqa: N815 - as in flow files
     limit: int = Field(default=0, ge=0, title="Keep the first", description="Rows; 0: all.")
+
+    def reads(self) -> Reads:
+        return Reads({key.column for key in self.by})
 
     def write(self, table: Table) -> Iterator[str]:
         keys = [

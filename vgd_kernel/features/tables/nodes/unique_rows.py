@@ -9,6 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.model import Label, Phrase
@@ -89,6 +90,9 @@ class UniqueRows(TableStep):
     seed: int = Field(
         default=0, ge=0, lt=2**32, title="Seed", description="Change it to get a different sample."
     )
+
+    def reads(self) -> Reads:
+        return Reads(self.columns or None)
 
     def write(self, table: Table) -> Iterator[str]:
         match self.action:

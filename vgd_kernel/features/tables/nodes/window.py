@@ -9,6 +9,7 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.nodes._columns import exact_numbers, numbers, warn_of_merged_keys
 from vgd_kernel.features.tables.nodes._integers import warn_if_rounded
+from vgd_kernel.features.tables.nodes._reads import Reads
 from vgd_kernel.features.tables.nodes._step import ColumnNames, TableStep, step_spec
 from vgd_kernel.features.tables.nodes._table import Table, literal
 from vgd_kernel.features.tables.nodes._text_order import sort_key
@@ -98,6 +99,9 @@ class Window(TableStep):
     to: Text = text_field(
         "", title="New column", description="Leave empty for a default such as price_rank."
     )
+
+    def reads(self) -> Reads:
+        return Reads({self.column, *self.by, *(key.column for key in self.order)})
 
     def write(self, table: Table) -> Iterator[str]:
         """Yield the table with the new column, or its top rows."""

@@ -27,7 +27,7 @@ from vgd_kernel.features.tables.nodes.check_table import CheckTable
 from vgd_kernel.features.tables.nodes.dataframe import DataFrame
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
-from vgd_kernel.features.tables.notebook.script_format import preamble, wrapped
+from vgd_kernel.features.tables.notebook.script_format import names_in, preamble, wrapped
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import FlowError
@@ -309,7 +309,7 @@ class _Script:
         if self._left_out:
             body.append(f"# Omitted (no pandas equivalent): {', '.join(self._left_out)}")
         imports = {"import pandas as pd", *self._imports}
-        if re.search(r"\bnp\.", "\n".join(body)):
+        if "np" in names_in("\n".join(body)):
             imports.add("import numpy as np")
         title = literal(f"The flow {name}, as pandas code.")
         title = f'""{title}""' if title.startswith('"') else title

@@ -93,10 +93,10 @@ def preamble(statements: Iterable[str], body: str) -> str:
         if text not in imports
     }
     uses: dict[str, list[str]] = {}
-    ahead = sorted(_names(body) & defined.keys())
+    ahead = sorted(names_in(body) & defined.keys())
     while ahead:
         if (name := ahead.pop()) not in uses:
-            uses[name] = sorted(_names(defined[name]) & defined.keys() - {name})
+            uses[name] = sorted(names_in(defined[name]) & defined.keys() - {name})
             ahead += uses[name]
     functions = sorted(name for name in uses if defined[name].startswith("def "))
     constants = TopologicalSorter({name: uses[name] for name in sorted(uses.keys() - functions)})
@@ -105,7 +105,8 @@ def preamble(statements: Iterable[str], body: str) -> str:
     return "\n\n\n".join((head, *map(defined.__getitem__, functions))) + "\n" * bool(functions)
 
 
-def _names(code: str) -> set[str]:
+def names_in(code: str) -> set[str]:
+    """Return the variables that code mentions."""
     return {each.id for each in ast.walk(parse_python(code)) if isinstance(each, ast.Name)}
 
 

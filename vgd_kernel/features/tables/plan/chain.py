@@ -20,7 +20,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._file_rows import keeps_index, renumber
+from vgd_kernel.features.tables.nodes._file_rows import keeps_index, numbered_by
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import Waiting, Write
 from vgd_kernel.features.tables.nodes._step import TableStep, add_warnings
@@ -41,12 +41,12 @@ from vgd_kernel.features.tables.plan.table import (
 )
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
+from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.runtime.reuse import reuse_of
 from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import HeavyWork, limits_of
-from vgd_kernel.model.values.row_numbers import Jumps, note_jumps
+from vgd_kernel.model.values.row_numbers import note_jumps
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
@@ -72,7 +72,6 @@ class Origin:
     has_reported: bool = False
     has_failed: bool = False
     began_s: float | None = None
-    jumps: Sequence[Jumps] = ((),)
 
 
 def begin(ctx: Context, source: SourceTable) -> None:
@@ -147,8 +146,6 @@ class Link:
             return await work
         except TableFailedError as failure:
             origin, error = failure.table.origin, failure.error
-            if isinstance(error, ExpressionError) and not origin.has_failed:
-                error.args = (renumber(str(error), *origin.jumps),)
             for table in (each for each in self._inputs if isinstance(each, LazyTable)):
                 for step in table.steps():
                     if step.outcome is None and failure.table in step.walk()[:-1]:
@@ -182,16 +179,17 @@ class Link:
     async def step(self, step: TableStep, msg: Message, values: Sequence[Any]) -> Message:
         """Add a step to the query, and run that unless the next nodes continue it."""
         ctx, self._inputs = self._ctx, values
+        jumps = step.file_lines(ctx, msg)
         try:
-            table = await asyncio.to_thread(StepTable, step, values, self._settings)
+            with numbered_by(*jumps):
+                table = await asyncio.to_thread(StepTable, step, values, self._settings)
         except NotLowered as reason:
             ctx.log(f"This step runs in memory. {reason}")
             frames = [await self._computed(value, msg, str(reason)) for value in values]
             msg["payload"] = frames[0]
             return await step.in_memory(ctx, msg, *frames)
-        jumps = step.file_lines(ctx, msg)
         note_jumps(ctx.id, msg, jumps[0] if keeps_index(step) else ())
-        table.origin = Origin(ctx, dict(msg), began_s=self._began_s, jumps=jumps)
+        table.origin = Origin(ctx, dict(msg), began_s=self._began_s)
         if table.is_summary or not self._continues():
             try:
                 msg["payload"] = await self._computed(table, msg)
@@ -316,7 +314,7 @@ def _report(table: LazyTable, msg: Message) -> None:
         outcome, origin = each.outcome, each.origin
         if outcome is None:
             continue
-        warnings = [renumber(warning, *origin.jumps) for warning in outcome.warnings]
+        warnings = list(outcome.warnings)
         add_warnings(msg, warnings)
         if origin.has_reported:
             continue

@@ -10,7 +10,6 @@ were when they were scanned.
 from __future__ import annotations
 
 import contextlib
-import re
 import shutil
 import weakref
 import zlib
@@ -25,6 +24,7 @@ import pandas as pd
 import polars as pl
 import pyarrow as pa
 
+from vgd_kernel.features.tables.nodes._file_rows import current_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._formats.files import read_file
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import joined, read_table
@@ -431,6 +431,7 @@ class StepTable(LazyTable):
             ExpressionError: It does not suit their columns.
         """
         self.step = step.model_copy()  # warnings find their table by its identity
+        self._jumps = current_jumps()
         self.outcome: Outcome | None = None
         self.why_local: str | None = None
         inputs = [each if isinstance(each, LazyTable) else _in_memory(each) for each in values]
@@ -448,7 +449,7 @@ class StepTable(LazyTable):
     @property
     def key(self) -> tuple[Any, ...]:
         inputs = [each.key if isinstance(each, LazyTable) else each for each in self.inputs]
-        return self.step.spec.type, self.step.model_dump_json(exclude={"name"}), inputs
+        return self.step.spec.type, self.step.model_dump_json(exclude={"name"}), inputs, self._jumps
 
     @property
     def is_summary(self) -> bool:
@@ -459,7 +460,7 @@ class StepTable(LazyTable):
     def is_pure(self) -> bool:
         """Whether it cannot depend on the clock; pandas also parses "now" in cells as a date."""
         is_by_query = self.outcome is not None and not self.outcome.is_by_reference
-        return is_by_query and not re.search(r"(?i)now\b|today\b", self.step.model_dump_json())
+        return is_by_query and not self.step.reads().clock
 
     @cached_property
     def first_rows(self) -> pd.DataFrame:
@@ -478,7 +479,8 @@ class StepTable(LazyTable):
         ]
         work.progress("working in memory")
         try:
-            frame, warnings = self.step.apply(*frames)
+            with numbered_by(*self._jumps):
+                frame, warnings = self.step.apply(*frames)
         except ExpressionError as error:
             raise TableFailedError(self, error) from None
         self.outcome = Outcome(tuple(warnings), is_by_reference=True)

@@ -20,10 +20,12 @@ import numpy as np
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._code_tree import callee, columns_in
 from vgd_kernel.features.tables.nodes._helpers.decimals import decimal_digits, is_arrow_decimal
 from vgd_kernel.features.tables.nodes._helpers.noise import float_formula
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
+from vgd_kernel.features.tables.nodes._reads import CLOCK_WORD
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.decimals import decimal_math
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
@@ -51,7 +53,6 @@ from vgd_kernel.model.python.syntax import parse_python
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18
 _MAX_REPEATS = 2
-_EXACT_WITH_FLOATS = ("as_decimals(round_", "round_quotient(")
 _NEEDS_ALL = "It uses a conversion or function that depends on all values of a column."
 
 
@@ -247,7 +248,7 @@ class Translator:
         """Like `term`, but a calculated date that is the same in all rows becomes a constant."""
         value, code = self.value(node), ast.unparse(node)
         is_date = isinstance(value, pd.Series) and value.dtype.kind == "M" and not value.hasnans
-        if is_date and f"{TABLE}[" not in code:
+        if is_date and not columns_in(code):
             translator = Translator(self._probe)
             translator.term(node)
             if translator.is_row_wise:
@@ -291,6 +292,8 @@ class Translator:
             is_long = original.str.contains(r"[1-9](?:\D?[0-9]){14,}\D?[1-9]")
             long = pl.when(is_long).then(original).str.replace(",", ".", literal=True)
             lost |= long.ne_missing(long.cast(pl.Float64, strict=False).cast(pl.String))
+        else:  # the result of a query is reused, so it must not depend on the clock
+            lost |= texts.raw.str.contains(CLOCK_WORD)
 
         def judge(evidence: Evidence) -> list[str]:
             if evidence.counts["lost"]:
@@ -442,7 +445,7 @@ class Translator:
         if isinstance(kind, pl.Decimal) and kind.scale > 36:
             raise NotLowered("Its decimals may have over 38 digits.")
         has_floats = any(x.dtype.kind == "f" and x.value.nunique() > 1 for x in operands.values())
-        if kind.is_decimal() and has_floats and not code.startswith(_EXACT_WITH_FLOATS):
+        if kind.is_decimal() and has_floats and not _rounds(node):
             raise NotLowered(
                 "It mixes decimals with a column of floats. Put round(…) around the calculation, "
                 "or number(…) around the decimals."
@@ -503,8 +506,16 @@ def _is_compound_float(term: Term) -> bool:
     return len(term.source.meta.root_names()) > 1
 
 
+def _rounds(node: ast.expr) -> bool:
+    """Return whether code rounds to decimals, which makes them exact even beside floats."""
+    match node:
+        case ast.Call(ast.Name("as_decimals"), [number, *_]):
+            return callee(number) in ("round_decimal", "round_down", "round_up", "round_quotient")
+    return callee(node) == "round_quotient"
+
+
 def _is_numeral(node: ast.expr) -> TypeGuard[ast.Call]:
-    return isinstance(node, ast.Call) and ast.unparse(node.func) == "plain_numbers"
+    return isinstance(node, ast.Call) and callee(node) == "plain_numbers"
 
 
 def _uses_table(node: ast.expr) -> bool:

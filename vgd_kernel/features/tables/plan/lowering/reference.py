@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 
 import pandas as pd
 
+from vgd_kernel.features.tables.nodes._code_tree import calls_in
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._step import TableStep
 from vgd_kernel.features.tables.nodes._table import Table
@@ -50,10 +51,10 @@ def result_of(step: TableStep, probes: Sequence[pd.DataFrame]) -> pd.DataFrame:
 
 def code_of(step: TableStep, table: Table) -> list[str]:
     """Return the pandas expressions that a step writes, each for the whole next table."""
-    lines = step.statements([table], TABLE).lines
-    if lines and lines[0].startswith(f"{TABLE}_objects"):
+    expressions = step.statements([table], TABLE).expressions
+    if expressions is None:
         raise NotLowered("Only pandas can do this with columns of these types.")
-    return [line.removeprefix(f"{TABLE} = ") for line in lines]
+    return expressions
 
 
 def named_arguments(keywords: Sequence[ast.keyword]) -> list[tuple[str, ast.expr]]:
@@ -95,17 +96,23 @@ def parsable(step: TableStep, probe: pd.DataFrame) -> pd.DataFrame:
 
 
 def _compared_as_numbers(step: FilterRows, probe: pd.DataFrame) -> list[str]:
-    used = f"{step.expression} {' '.join(rule.column for rule in step.rules)}"
-    if not (texts := [name for name in probe.columns if name in used and is_strings(probe[name])]):
+    names = filter(step.reads().includes, probe.columns)
+    if not (texts := [name for name in names if is_strings(probe[name])]):
         return []
     table = Table(
         TABLE, probe.head(0).astype({x: "string" for x in texts if probe[x].dtype == object})
     )
     try:
-        code = "".join(step.statements([table], TABLE).lines)
+        expressions = step.statements([table], TABLE).expressions or []
     except ExpressionError:
         return []
-    return [name for name in texts if f"(plain_numbers({table.column(name)})," in code]
+    compared = []
+    for code in expressions:
+        for call in calls_in(code, "compare_exactly", "is_among", "decimal_math"):
+            match call.args[0]:
+                case ast.Call(ast.Name("plain_numbers"), [ast.Subscript(_, ast.Constant(name))]):
+                    compared.append(name)
+    return [name for name in texts if name in compared]
 
 
 def _for_probes(step: TableStep) -> TableStep:

@@ -9,9 +9,11 @@ from typing import Any
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._code_tree import calls_in, columns_in
+from vgd_kernel.features.tables.nodes._file_rows import current_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._step import TableStep
-from vgd_kernel.features.tables.nodes._table import VARIES, Table
+from vgd_kernel.features.tables.nodes._table import RowTest, Table
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text, make_probe
@@ -40,8 +42,8 @@ def lower_code(step: TableStep, source: Query) -> Query:
     """Return the query for a step whose code does not depend on the rows."""
     query, probe = source, parsable(step, source.sample)
     lines = code_of(step, reference := Table(TABLE, probe))
-    if any(".assign(" in line for line in lines):
-        query = _finding_gaps(step, source, "".join(lines))
+    if any(calls_in(line, "assign") for line in lines):
+        query = _finding_gaps(step, source, {name for line in lines for name in columns_in(line)})
     for at, line in enumerate(lines):
         if at:
             result = evaluate(lines[at - 1], {TABLE: probe})
@@ -61,11 +63,11 @@ def lower_code(step: TableStep, source: Query) -> Query:
     return query
 
 
-def _warning_if(condition: str, warning: str, source: Query, probe: pd.DataFrame) -> Query:
+def _warning_if(condition: RowTest, warning: str, source: Query, probe: pd.DataFrame) -> Query:
     """Return a query that passes a table through, and checks `Table.warn_if` on it."""
     translator = Translator(probe, has_stages=True)
-    values = translator.parse(condition.removesuffix(VARIES)).exact
-    if condition.endswith(VARIES):
+    values = translator.parse(condition.code).exact
+    if condition.is_of_variety:
         check = Check(
             lambda _, table: table.select(n=values).drop_nulls().unique(),
             lambda x: [warning] * (x.rows["n"].n_unique() > 1),
@@ -77,14 +79,14 @@ def _warning_if(condition: str, warning: str, source: Query, probe: pd.DataFrame
     return translator.query(lambda table: table, source)
 
 
-def _finding_gaps(step: TableStep, source: Query, code: str) -> Query:
+def _finding_gaps(step: TableStep, source: Query, used: set[str]) -> Query:
     """Count the empty cells of the input, if the dtypes of the result depend on them."""
     probe = source.sample
     gapped, complete = (result_of(step, [rows]) for rows in (probe, probe.head(-1)))
     if gapped.dtypes.equals(complete.dtypes):
         return source
     floats = {x for x in gapped.columns if gapped[x].dtype.kind != complete[x].dtype.kind}
-    names = [name for name in probe.columns if Table(TABLE).column(name) in code]
+    names = [name for name in probe.columns if name in used]
     counts = [cells(probe, name).null_count() for name in names]
 
     def judge(evidence: Evidence) -> list[str]:
@@ -209,17 +211,18 @@ def lower_add_column(step: AddColumn, source: Query) -> Query:
     """Return the query for "add column", with the pandas step's warning about division by zero."""
     query = lower_code(step, source)
     name = step.column.strip() or "result"
-    formula = step.operator if step.mode == "calculate" else step.expression
-    if query is source or "/" not in formula or not query.build().collect_schema()[name].is_float():
+    if query is source or not step.divides() or not query.build().collect_schema()[name].is_float():
         return query
     is_infinite = pl.col(name).is_infinite()
+    jumps = current_jumps()
 
     def judge(evidence: Evidence) -> list[str]:
         if not evidence.counts["rows"]:
             return []
         rows = evidence.fetch(lambda table, _: table.filter(is_infinite).select(name, hidden()))
         again = {"mode": "calculate", "left": name, "operator": "/", "right": "", "number": "1"}
-        return list(step.model_copy(update=again).apply(rows)[1])
+        with numbered_by(*jumps):
+            return step.model_copy(update=again).apply(rows)[1]
 
     check = Check(lambda table, _: table.select(rows=is_infinite.sum()), judge)
     return replace(query, checks=[*query.checks, check])

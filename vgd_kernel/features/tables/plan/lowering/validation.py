@@ -31,8 +31,8 @@ def lower_check(step: check_table.CheckTable, source: Query) -> Query:
             translator = Translator(source.sample, has_stages=True)
             problems = rule.model_copy(update={"columns": names}).problems(table, f"rules.{at}")
             counts = {text: translator.parse(code).exact.sum() for text, code in problems}
-            for code in table.conditions:  # pandas gives these warnings
-                counts[table.conditions[code].rstrip(".")] = translator.parse(code).exact.sum()
+            for test, warning in table.conditions.items():  # pandas gives these warnings
+                counts[warning.rstrip(".")] = translator.parse(test.code).exact.sum()
             translator.checks.append(_none_of(counts))
             query = translator.query(_unchanged, query)
     return query

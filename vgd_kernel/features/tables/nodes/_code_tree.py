@@ -1,0 +1,38 @@
+"""Parses the pandas expressions that steps generate, and finds their columns and calls."""
+
+from __future__ import annotations
+
+import ast
+from functools import lru_cache
+
+from vgd_kernel.model.python.syntax import parse_python
+
+
+@lru_cache(maxsize=512)
+def tree_of(code: str) -> ast.expr:
+    """Return the syntax tree of an expression. It is shared, so callers must not change it."""
+    return parse_python(code, mode="eval").body
+
+
+def columns_in(code: str) -> list[str]:
+    """Return the columns that an expression takes from a table variable."""
+    names = []
+    for node in ast.walk(tree_of(code)):
+        match node:
+            case ast.Subscript(ast.Name(), ast.Constant(str(name))):
+                names.append(name)
+    return list(dict.fromkeys(names))
+
+
+def callee(node: ast.AST) -> str:
+    """Return the name of the function or method that a node calls; empty if it is no call."""
+    match node:
+        case ast.Call(ast.Name(name) | ast.Attribute(_, name)):
+            return name
+    return ""
+
+
+def calls_in(code: str, *names: str) -> list[ast.Call]:
+    """Return the calls of some functions or methods in an expression."""
+    calls = (node for node in ast.walk(tree_of(code)) if isinstance(node, ast.Call))
+    return [call for call in calls if callee(call) in names]
