@@ -190,7 +190,7 @@ class Cleaning(Item):
             code = f"parse_numbers({code})" if _fills_as_floats(table, name) else code
         else:
             code = numbers(table, name, f"{field}.columns")
-            code = _with_fractions(table, name, code, is_chosen=bool(self.columns))
+            code = _with_fractions(table, name, code)
         if keys := list(dict.fromkeys(self.by)):
             return f"fill_groups({code}, {table}[{literal(keys)}], {literal(method)}){rest}"
         if self.action == "interpolate":
@@ -363,17 +363,14 @@ def _fills_as_floats(table: Table, name: str) -> bool:
     return column.dtype == object and column.dropna().infer_objects().dtype.kind in "iu"
 
 
-def _with_fractions(table: Table, name: str, code: str, *, is_chosen: bool) -> str:
-    """Return the code of numbers as floats, except for complete integers that may be ids."""
+def _with_fractions(table: Table, name: str, code: str) -> str:
+    """Return the code of numbers as floats, except for integers without empty cells."""
     if table.frame is None:
         return code
     column = table.frame[name]
-    is_whole = column.dtype.kind in "iu"
-    is_rounded = _is_calculated(table, name) and not functions()["fits_floats"](column)
-    is_spared = is_whole and not column.hasnans and (is_rounded or not is_chosen)
-    if column.dtype.kind in "fm" or is_spared:
+    if column.dtype.kind in "fm" or (column.dtype.kind in "iu" and not column.hasnans):
         return code
-    if is_rounded:
+    if _is_calculated(table, name) and not functions()["fits_floats"](column):
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')
     exact = table.column(name) if is_arrow_decimal(table, name) else code

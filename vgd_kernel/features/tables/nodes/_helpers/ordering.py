@@ -99,10 +99,22 @@ def compare_text(left: Any, sign: str, right: Any) -> Any:
     return apply_operator(left, sign, right).fillna(sign == "!=").astype(bool)
 
 
+def spells_a_time_twice(distinct: Any) -> bool:
+    """Return whether strings such as the ratios 1:10 and 01:10 would become equal as times."""
+    clocks = distinct[distinct.str.fullmatch(CLOCK)]
+    return bool(parse_durations(clocks).dropna().duplicated().any())
+
+
 def compare_clock(values: Any, sign: str, *times: str) -> Any:
-    """Compare strings with any of some times; words count as empty, and 8:00-9:00 as text."""
+    """Compare strings with any of some times; words count as empty, and 8:00-9:00 as text.
+
+    Equality never merges distinct strings: a column that `spells_a_time_twice` counts as text.
+    """
     codes, distinct = values.astype("string").factorize()
     texts = pd.Series(distinct)
+    if sign in ("==", "!=") and spells_a_time_twice(texts):
+        is_listed = values.astype("string").isin(times).astype(bool)
+        return is_listed if sign == "==" else ~is_listed
     spans = parse_durations(texts)
     is_text = spans.isna().to_numpy() & texts.str.match(r"\d").to_numpy(bool)
     claims = np.zeros(len(texts), bool)

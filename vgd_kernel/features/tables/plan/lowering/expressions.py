@@ -30,7 +30,7 @@ from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.decimals import decimal_math
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
-from vgd_kernel.features.tables.plan.lowering.ordering import holds_words
+from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, spells_times_once
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
     Check,
@@ -200,6 +200,9 @@ class Translator:
                     self.checks.append(holds_words(name, is_compared=True))
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
+            case ast.Call(ast.Name("compare_clock"), [text, ast.Constant("==" | "!="), *_]):
+                self.checks.append(spells_times_once(self.term(text).raw))
+                return self._in_batches(node, value)
             case ast.Call(ast.Name("make_dates"), parts):
                 dates = self._in_batches(node, value)
                 has_parts = pl.all_horizontal(self.term(x).exact.is_not_null() for x in parts)

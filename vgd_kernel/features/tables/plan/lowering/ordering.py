@@ -8,7 +8,7 @@ import pandas as pd
 import polars as pl
 
 from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK, UNIT
-from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind
+from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind, spells_a_time_twice
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text
 from vgd_kernel.features.tables.plan.lowering.methods import lowercase
@@ -54,6 +54,20 @@ def holds_words(name: str, *, is_compared: bool = False) -> Check:
             kind = order_kind(values, is_compared)
             if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
+        return []
+
+    return Check(measure, judge)
+
+
+def spells_times_once(text: pl.Expr) -> Check:
+    """Return a check that `compare_clock` treats each batch as it would the whole column."""
+
+    def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
+        return table.select(text=text).filter(pl.col("text").str.contains(f"^{CLOCK}$")).unique()
+
+    def judge(evidence: Evidence) -> list[str]:
+        if spells_a_time_twice(evidence.rows["text"].unique().to_pandas().astype("string")):
+            raise NotLowered("Its text has several spellings of one time.")
         return []
 
     return Check(measure, judge)
