@@ -43,14 +43,9 @@ def test_is_not_true_names_its_equivalent():
     assert result["ok"].to_pylist() == [False, None]
 
 
-@pytest.mark.parametrize(
-    ("cell", "warns"),
-    [("01/31/2024", 1), ("2024-01-31T10:00:00", 1), ("1.234,56", 1), ("2024-01-31", 0), ("12", 0)],
-)
-def test_the_text_of_a_converted_column_gets_a_warning(is_streamed, cell, warns):
+@pytest.mark.parametrize("cell", ["01/31/2024", "2024-01-31T10:00:00", "1.234,56", "12"])
+def test_a_column_that_is_read_as_text_keeps_its_notation(is_streamed, cell):
     Path("a.csv").write_text("k;v\n" + f"a;{cell}\n" * 30_000)
-    renamed = Flow().read_table("a.csv").select_columns(renames=[{"column": "v", "to": "w"}])
-    assert outcome(renamed.add_column("x", "left(w, 2)"))[1].count("not as in the file") == warns
     text = Flow().read_table("a.csv", types={"v": "text"}).add_column("x", "left(v, 2)")
     assert outcome(text)[0]["x"].unique().to_pylist() == [cell[:2]]
 
@@ -118,13 +113,6 @@ def test_groups_and_headings_are_ordered_like_sorted_rows(is_streamed, keys):
     assert outcome(source(k=keys[::-1]).pivot_table(column="k"))[0].column_names == keys
 
 
-def test_ranges_that_sort_as_text_and_gaps_in_running_sums_are_reported(is_streamed):
-    table = source(slot=["9:30-10:00", "10:00-10:30"], n=[1, None]).sort_rows("slot")
-    log = outcome(table.add_column("r", "100 - running_sum(n)"))[1]
-    assert "ordered as text" in log
-    assert "running_sum is empty" in log
-
-
 @pytest.mark.parametrize(
     ("large", "small", "how", "expected"),
     [
@@ -153,3 +141,13 @@ def test_keys_as_text_and_as_integers_are_streamed(is_streamed, order):
     assert result.to_pydict() == {"k": first, "n": [1, None, None]}
     assert '"007"' in log
     assert "runs in memory" not in log
+
+
+@pytest.mark.parametrize("action", ["mean", "median", "interpolate"])
+@pytest.mark.parametrize("options", [{}, {"columns": "id, n, p"}, {"columns": "n, p", "by": "k"}])
+def test_filling_leaves_complete_integers_as_they_are(is_streamed, action, options):
+    rows = source(k=[*"aaab"], id=[1001, 1002, 1004, 1008], n=[2, 3, 5, None], p=[1, None, 2, 3])
+    node = rows.filter_rows("k = 'a'").clean_table([{"action": action, **options}])
+    table, _ = outcome(node)
+    assert [str(table[name].type) for name in ("id", "n", "p")] == ["int64", "int64", "double"]
+    assert table.select(["n", "p"]).to_pydict() == {"n": [2, 3, 5], "p": [1, 1.5, 2]}

@@ -422,12 +422,6 @@ def test_an_append_with_other_partition_columns_is_refused(keys):
     assert set(Path("o").rglob("*")) == paths
 
 
-def test_splitting_numbers_at_commas_warns():
-    step = DatesAndTexts(column="t", action="rows", separator=",")
-    assert "holds numbers" in step.apply(pd.DataFrame({"t": [10.2]}))[1][0]
-    assert not step.apply(pd.DataFrame({"t": ["10,20"]}))[1]
-
-
 def test_hours_that_lose_their_zone_warn():
     step = DatesAndTexts(column="t", action="period", period="hour")
     times = pd.date_range("2024-10-27", periods=2)

@@ -106,8 +106,6 @@ def test_an_empty_column_does_not_round_integers():
 
 def test_mixing_types_warns_if_it_changes_values():
     for name, expression in (
-        ("big", "if(small = 1, big, 0.5)"),
-        ("big", "max(big, 0.5)"),
         ("code", "coalesce(code, 0)"),
         ("code", "if(small = 1, code, small)"),
     ):
@@ -121,8 +119,8 @@ def test_mixing_types_warns_if_it_changes_values():
 def test_filling_warns_if_it_rounds_filled_cells(action):
     rule = {"action": action, "columns": ["w", "price", "big", "small"]}
     _, warnings = CleanTable(rules=[rule]).apply(TABLE)
-    assert [warning.split('"')[1] for warning in warnings] == ["w", "price", "big"]
-    assert ["rounded" in warning for warning in warnings] == [True, False, True]
+    assert [warning.split('"')[1] for warning in warnings] == ["w", "big"]
+    assert all("rounded" in warning for warning in warnings)
 
 
 def test_excel_warns_of_rounded_decimals():

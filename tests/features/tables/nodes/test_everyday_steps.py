@@ -131,7 +131,7 @@ def test_parts_of_no_date_give_an_empty_cell_and_a_warning(parts):
 def test_a_query_leaves_impossible_dates_to_pandas_even_behind_a_condition():
     step = add("case when id < 3 then date(2023, 2, id + 26) end")
     assert step.apply(TABLE)[0]["x"].count() == 2
-    with pytest.raises(lowering.NotLowered, match="doubtful"):
+    with pytest.raises(lowering.NotLowered, match="invalid"):
         lowering.collect(query_of(TABLE.reset_index(drop=True), [(step, [])]), run)
 
 

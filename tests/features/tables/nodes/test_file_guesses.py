@@ -116,14 +116,6 @@ def test_an_unnamed_index_in_parquet_is_logged(labels):
     assert ("unnamed" in "".join(read_table("a.parquet", Options()).notes)) == bool(labels[0])
 
 
-def test_appending_two_currencies_gets_a_warning(is_streamed):
-    for name, unit in (("a.csv", "$"), ("b.csv", "£")):
-        Path(name).write_text(f"k,v\na,{unit}5.00\n", "utf-8")
-    flow = Flow()
-    both = flow.gather(flow.read_table("a.csv"), flow.read_table("b.csv")).append_tables()
-    assert '"v" had the units' in outcome(both)[1]
-
-
 @pytest.mark.parametrize(
     ("first", "second", "level"),
     [

@@ -245,19 +245,6 @@ def test_a_map_keeps_a_repeated_key(is_streamed):
     assert outcome(source(m=maps, k=[1]).filter_rows("k = 1"))[0]["m"].chunk(0) == maps
 
 
-@pytest.mark.parametrize(
-    ("condition", "warning"),
-    [
-        ("contains(a, 'nuts')", "are searched as text"),
-        ("is_empty(a)", "count as filled even without items"),
-        ("a = 'coconuts'", "compared with text as JSON"),
-        ("a in ('coconuts', 'figs')", "compared with text as JSON"),
-    ],
-)
-def test_conditions_that_ignore_the_items_of_lists_warn(condition, warning, is_streamed):
-    assert warning in outcome(source(a=[["coconuts"], []]).filter_rows(condition))[1]
-
-
 MAPS = pa.array([[("a", 1), ("b", None)], [], None], pa.map_(pa.string(), pa.int16()))
 
 

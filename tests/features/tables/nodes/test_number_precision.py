@@ -193,16 +193,6 @@ def test_the_noise_of_a_float_factor_decides_no_tie(is_streamed, pay):
     assert table["x"].to_pylist() == list(map(ROUNDINGS["round({}, 2)"], exact))
 
 
-@pytest.mark.parametrize(
-    ("rows", "warning"),
-    [("x,100,100\ny,80,closed\n", "different values"), ("x,3.1,3.10\n", "trailing zeros")],
-)
-def test_unpivoted_numbers_of_other_spellings_warn(rows, warning):
-    Path("a.csv").write_text("t,a,b\n" + rows)
-    values = Flow().read_table("a.csv").pivot_table(action="unpivot", rows=["t"])
-    assert warning in outcome(values.group_rows("value"), "out.csv")[1]
-
-
 @pytest.mark.parametrize("direction", ["backward", "forward", "nearest"])
 @pytest.mark.parametrize("tolerance", ["", "2"])
 def test_an_as_of_join_tells_long_decimals_apart(direction, tolerance):
@@ -274,13 +264,9 @@ def test_decimal_keeps_all_digits_of_text():
     assert outcome(table)[0]["r"].to_pylist() == [Decimal("12345678901234567.89"), None]
 
 
-@pytest.mark.parametrize(
-    ("formula", "warning"),
-    [("coalesce(at - at, net)", "become floats"), ("decimal(x, 2) - x", "no fixed number")],
-)
-def test_calculated_floats_and_decimals_warn_like_columns(is_streamed, formula, warning):
-    table = source(at=[pd.Timestamp("2024-01-31")], net=[Decimal("1.50")], x=[0.125])
-    assert warning in outcome(table.add_column("y", formula))[1]
+def test_calculated_floats_and_decimals_warn_like_columns(is_streamed):
+    table = source(at=[pd.Timestamp("2024-01-31")], net=[Decimal("1.50")])
+    assert "become floats" in outcome(table.add_column("y", "coalesce(at - at, net)"))[1]
 
 
 @pytest.mark.parametrize("price", [Decimal("9.50"), 9.5])

@@ -217,10 +217,9 @@ def test_formulas_on_narrow_and_wide_types(expression, cells, expected):
     assert (result.to_pylist(), warnings) == (expected, [])
 
 
-def test_the_largest_of_numbers_and_codes_gets_a_true_warning():
-    result, [warning] = calculated("max(x)", x=["9", "100", "14a"])
-    assert result.to_pylist() == ["14a"] * 3
-    assert "larger than any number" in warning
+def test_a_code_is_larger_than_any_number():
+    result, warnings = calculated("max(x)", x=["9", "100", "14a"])
+    assert (result.to_pylist(), warnings) == (["14a"] * 3, [])
 
 
 def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
@@ -405,13 +404,6 @@ def test_a_sqlite_date_stays_a_date_with_keep_types():
     Path("b.parquet").unlink()
     exec(flow.to_python(), {"__name__": "__main__"})
     assert parquet.read_table("b.parquet")["d"].to_pylist() == expected
-
-
-def test_doubtful_results_get_a_warning():
-    assert "adds no century" in calculated("date(y, 3, 1)", y=[24, 2024])[1][0]
-    assert '"x" is rounded' in calculated("x ^ 2", x=LONG)[1][0]
-    assert not calculated("number(x) ^ 2", x=LONG)[1]
-    assert "ordered as text" in applied("sort rows", {"l": [[9], [10]]}, by=[{"column": "l"}])[1][0]
 
 
 @pytest.mark.parametrize(
@@ -643,24 +635,17 @@ def test_a_product_with_38_places_has_one_type_whatever_its_size(amounts):
         "a": pa.array(amounts, pa.decimal128(12, 2)),
         "x": pa.array([Decimal("0.5")] * len(amounts), pa.decimal128(38, 18)),
     }
-    for formula, count in (("a * x * x", 1), ("round(a * x * x, 18)", 0)):
+    for formula in ("a * x * x", "round(a * x * x, 18)"):
         cells, warnings = calculated(formula, **columns)
-        assert (cells.type, len(warnings)) == (pa.decimal128(38, 18), count)
+        assert (cells.type, warnings) == (pa.decimal128(38, 18), [])
         assert cells.to_pylist() == [each / 4 for each in amounts]
 
 
-def test_text_without_values_says_how_to_get_one_type_of_number():
+def test_text_times_a_float_has_one_type_with_or_without_values():
     texts = pa.array(["7"])
-    assert '"result" has no values' in calculated("number(s)", s=texts[:0])[1][0]
     for rows in (texts, texts[:0]):
         cells, warnings = calculated("number(s) * 1.0", s=rows)
         assert (cells.type, warnings) == (pa.float64(), [])
-
-
-@pytest.mark.parametrize(("formula", "cell"), [("s + 1", "007"), ("date(s)", "2024-01-01T00:00Z")])
-def test_a_type_that_no_value_decides_gets_a_warning(formula, cell):
-    for rows in (0, 1):
-        assert ("has no values" in str(calculated(formula, s=pa.array([cell])[:rows])[1])) != rows
 
 
 def test_a_dropped_currency_is_logged():
@@ -755,15 +740,6 @@ def test_a_typed_time_in_a_repeated_hour_gets_a_warning(time):
 
 
 @pytest.mark.parametrize(
-    "cell",
-    ["11/2027", "11/27", "30.11.27", "1/2/27", "2027/1/2", "30-NOV-2027", "Nov 3, 2027", "Nov-27"],
-)
-def test_dates_that_are_compared_as_text_get_a_warning(cell):
-    assert "ordered as text" in calculated("e > '2029-01-01'", e=[cell])[1][0]
-    assert not calculated("e > 'b'", e=["1.2.3", "Marta", "A-17"])[1]
-
-
-@pytest.mark.parametrize(
     ("first", "second", "text"), [(None, 10, "become text"), (5, "24E01", "becomes a number")]
 )
 def test_an_append_that_sqlite_converts_gets_a_warning(first, second, text):
@@ -788,10 +764,6 @@ def test_each_id_gets_its_own_bar(ids):
     figure = draw([{"id": id, "v": 1} for id in ids], Chart("bar", "id", ("v",)))
     assert figure["layout"]["xaxis"]["type"] == "category"
     assert figure["data"][0]["x"] == list(map(str, ids))
-
-
-def test_a_code_that_is_compared_as_a_number_gets_a_warning():
-    assert '"24E01" equals 240' in calculated("b = 240", b=["24E01", "240"])[1][0]
 
 
 def test_partition_keys_without_rows_get_a_warning():

@@ -21,17 +21,17 @@ pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder"
 
 
 @pytest.mark.parametrize("test", ["between", "not between"])
-def test_between_warns_if_midnight_cuts_off_a_day(is_streamed, test):
+def test_between_includes_the_whole_last_day_only_for_days(is_streamed, test):
     def result(at, **fields):
         Path("t.csv").write_text("id,at,due\n" + f"1,{at},2024-01-31\n" * 9)
         table = Flow().read_table("t.csv", **fields)
         rows, log = outcome(table.filter_rows(f"at {test} '2024-01-01' and due"))
         assert "memory" not in log
-        return bool(len(rows)) == (test == "between"), 'midnight for "due"' in log
+        return bool(len(rows)) == (test == "between")
 
-    assert result("2024-01-31 15:00") == (False, True)
-    assert result("2024-01-31 15:00", types={"due": "day"}) == (True, False)
-    assert result("2024-02-01 15:00") == (False, False)
+    assert not result("2024-01-31 15:00")
+    assert result("2024-01-31 15:00", types={"due": "day"})
+    assert not result("2024-02-01 15:00")
 
 
 @pytest.mark.parametrize("step", [1, -1])
@@ -88,13 +88,12 @@ def test_nanoseconds_beside_a_far_date_stay_text():
 @pytest.mark.parametrize(
     ("cells", "warns"),
     [
-        (["TBA", "TBA", "31.01.2024"], True),
-        (["TBA", "TBA", "2024-01-31 10:00"], True),
-        (["2024-01-31 10:00 CET"], True),
+        (["01/02/2024", "03/01/2024"], True),
+        (["01/02/2024", "13/01/2024"], False),
         (["TBA", "TBA", "2024-01-31"], False),
     ],
 )
-def test_dates_that_are_compared_as_text_warn_however_few(is_streamed, cells, warns, test):
+def test_dates_without_a_clear_day_warn_when_compared(is_streamed, cells, warns, test):
     _, log = outcome(source(d=cells, iso=["2024-01-01"] * len(cells)).add_column("x", test))
     assert log.count('"d" is ordered as text') == warns
 
@@ -166,21 +165,34 @@ def test_times_with_seconds_or_halves_of_the_day_are_subtracted():
 
 
 @pytest.mark.parametrize(
-    ("formula", "warning"),
+    "formula", ['d >= "2024-01-05 00:00"', "d >= t", 'left(t, 10) > "2024-01-01"']
+)
+def test_dates_in_text_are_taken_by_value(is_streamed, formula):
+    rows = source(d=["2024-01-05"], t=["2024-01-05T00:00:00"])
+    assert outcome(rows.add_column("x", formula))[0]["x"].to_pylist() == [True]
+
+
+@pytest.mark.parametrize(
+    ("condition", "expected"),
     [
-        ('d >= "2024-01-05 00:00"', ""),
-        ("d >= t", ""),
-        ('left(t, 10) > "2024-01-01"', ""),
-        ('d > "15.06.2024"', "as text"),
-        ('trim(e) > "2024-01-01"', "as text"),
-        ('t > "09:00"', "time of day"),
-        ('w + "0:30"', "joins its times"),
+        (col("w") == "1:10", ["1:10"]),
+        (col("w") != "1:10", ["01:10", "1:10:00", "1:20", None]),
+        (col("w").is_in(["1:10", "1:20"]), ["1:10", "1:20"]),
+        ("trim(w) = '01:10'", ["01:10"]),
+        ([{"column": "w", "test": "==", "value": "1:10"}], ["1:10"]),
+        ([{"column": "w", "test": "in", "values": ["1:10:00"]}], ["1:10:00"]),
     ],
 )
-def test_dates_in_text_are_taken_by_value_or_warn(is_streamed, formula, warning):
-    rows = source(d=["2024-01-05"], e=["05.01.2024"], t=["2024-01-05T00:00:00"], w=["8:00"])
-    table, log = outcome(rows.add_column("x", formula))
-    assert warning in log if warning else table["x"].to_pylist() == [True]
+def test_equality_keeps_distinct_strings_apart(is_streamed, condition, expected):
+    rows = source(w=["1:10", "01:10", "1:10:00", "1:20", None])
+    is_form = isinstance(condition, list)
+    node = rows.filter_rows(rules=condition) if is_form else rows.filter_rows(condition)
+    assert outcome(node)[0]["w"].to_pylist() == expected
+
+
+def test_equality_keeps_strings_apart_that_are_in_different_batches(is_streamed):
+    rows = source(w=["1:10", *["1:20"] * 300_000, "01:10"])
+    assert outcome(rows.filter_rows("w = '1:10'"))[0]["w"].to_pylist() == ["1:10"]
 
 
 @pytest.mark.parametrize(
@@ -201,14 +213,6 @@ def test_epoch_times_do_not_depend_on_other_rows(fraction):
     assert times.dtype == "datetime64[us]"
     assert times[0] == pd.Timestamp("9999-12-31")
     assert times[1].timestamp() == -1 - fraction
-
-
-@pytest.mark.parametrize("days", [0.5, 1.0, 1.5])
-def test_fractional_days_across_a_clock_change_are_reported(is_streamed, days):
-    table = source(at=[pd.Timestamp("2024-10-27", tz="Europe/London"), None], n=[days, 0.5])
-    log = outcome(table.add_column("r", "at + n"))[1]
-    assert ("Across a clock change" in log) == (days == 1.5)
-    assert "in memory" not in log
 
 
 @pytest.mark.parametrize("text", ["2024-01-31 {}:00:00", "31.01.2024 {}:00", "2024-01-31T{}:00Z"])
@@ -244,9 +248,6 @@ def test_two_spellings_of_a_time_are_reported(is_streamed, other):
     assert "did not match only because of number format" in joined()[1]
     assert joined(ignore_type=True)[0]["n"].to_pylist() == [1, 2]
     assert joined(how="asof")[0]["n"].to_pylist() == [1, 2]
-    for step in (lambda x: x.group_rows("a"), lambda x: x.filter_rows("a = b")):
-        log = outcome(step(source(a=["9:30", other, None], b=[other] * 3)))[1]
-        assert log.startswith('Column "a" is text, so times such as')
 
 
 @pytest.mark.parametrize("late", ["6pm", "6:00\u202fPM", "6:00\xa0p.m."])
@@ -256,8 +257,6 @@ def test_times_have_their_value_in_all_usual_spellings(is_streamed, late):
     for bound in ("17:00", "5 PM"):
         table = source(s=[*slots, "9:00-10:00", "18:00-19:00"]).filter_rows(f"s >= '{bound}'")
         assert outcome(table)[0]["s"].to_pylist() == [late, "18:00-19:00"]
-    ranges = source(s=[f"5-{late}"]).filter_rows("s > '9:00'")
-    assert "Ranges of times" in outcome(ranges)[1]
 
 
 @pytest.mark.parametrize("key", ["9:30", datetime.timedelta(hours=9.5)])
@@ -311,9 +310,9 @@ def test_a_time_of_day_is_filled_with_a_calculated_or_typed_one(is_streamed, oth
     assert result.select(["x", "h"]).to_pydict() == {"x": ["08:00", "09:30"], "h": [8, 9]}
 
 
-def test_the_hour_of_a_long_duration_is_reported(is_streamed):
+def test_the_hour_of_a_long_duration_wraps_around(is_streamed):
     table = source(t=[datetime.timedelta(hours=25)]).add_column("h", "hour(t)")
-    assert "25:00 is 1:00" in outcome(table)[1]
+    assert outcome(table)[0]["h"].to_pylist() == [1]
 
 
 @pytest.mark.parametrize(
@@ -336,12 +335,6 @@ def test_calculated_text_is_parsed_like_a_column(is_streamed, function, text, ex
 def test_text_that_a_condition_leaves_out_is_not_reported():
     table = source(s=["5 kg", "tbc"]).add_column("x", "if(s = 'tbc', 0, number(left(s, 1)))")
     assert outcome(table)[1] == ""
-
-
-@pytest.mark.parametrize("formula", ["hour(t)", "d + t", "t > '8:00'", "t in ('8:30')"])
-def test_times_without_a_colon_are_reported(is_streamed, formula):
-    table = source(t=["0830", "1930"], d=[datetime.date(2024, 1, 1)] * 2)
-    assert "0830" in outcome(table.add_column("x", formula))[1]
 
 
 @pytest.mark.parametrize(

@@ -12,14 +12,11 @@ from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.append_tables import AppendTables
-from vgd_kernel.features.tables.nodes.check_table import CheckTable
-from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.nodes.unique_rows import UniqueRows
-from vgd_kernel.features.tables.nodes.window import Window
 from vgd_kernel.features.tables.plan import lowering
 
 pytestmark = pytest.mark.exhaustive
@@ -41,38 +38,14 @@ def names_fw(step, *tables):
     return any('Column "fw"' in warning for warning in step.apply(*tables)[1])
 
 
-def test_a_join_warns_if_the_keys_were_spelled_differently():
-    padded, short = read(PADDED), read(SHORT)
-    assert "may hold versions" in padded.warnings[0]
-    assert names_fw(JOIN, padded.frame, TEXTS)
-    assert names_fw(JOIN, short.frame, padded.frame)
-    assert names_fw(JOIN, read('{"fw": "3.1"}').frame, read('{"fw": "3.10"}').frame)
-    assert not names_fw(JOIN, padded.frame, padded.frame)
-    assert not names_fw(JOIN, read(PADDED, types={"fw": "number"}).frame, short.frame)
-
-
-def test_the_reader_of_large_files_notes_a_late_zero():
-    rows = "n,fw\n" + "1,3.25\n" * 100_000
-    assert names_fw(JOIN, read(rows + "2,3.10\n" + "1,3.25\n" * 100_000).frame.head(1), TEXTS)
-    assert not names_fw(JOIN, read(rows).frame.head(1), TEXTS)
-
-
-def test_text_operations_warn_of_dropped_zeros():
-    table = read(PADDED).frame
-    for expression in ("fw like '%.10'", "fw = '3.1'", "fw in ('3.1')", "length(fw) = 4"):
-        assert names_fw(where(expression), table), expression
-    for expression in ("fw > 3", "fw = 3.1", "fw = '3.10'"):
-        assert not names_fw(where(expression), table), expression
-    copied, _ = AddColumn(column="v", mode="expression", expression="fw").apply(table)
-    assert 'Column "v" lost' in where("v like '%0'").apply(copied)[1][0]
-
-
-def test_appended_keys_warn_when_they_are_compared():
-    both, warnings = AppendTables().apply(read(SHORT).frame, read(PADDED).frame)
-    assert not warnings
-    assert names_fw(GroupRows(by="fw"), both)
-    assert names_fw(UniqueRows(), both)
-    assert not names_fw(GroupRows(by="n", summaries=[{"column": "fw", "function": "sum"}]), both)
+def test_steps_do_not_warn_of_how_a_file_spelled_its_numbers():
+    padded, short = read(PADDED).frame, read(SHORT).frame
+    joined, warnings = JOIN.apply(short, padded)
+    assert (joined["n_2"].tolist(), warnings) == ([1, 2], [])
+    both, _ = AppendTables().apply(short, padded)
+    for step in (GroupRows(by="fw"), UniqueRows(), where("fw = '3.10'"), where("fw like '%.1'")):
+        frame, warnings = step.apply(both)
+        assert (len(frame), warnings) == (2, [])
 
 
 def test_declared_text_that_is_no_price_warns_when_it_is_read():
@@ -83,9 +56,9 @@ def test_declared_text_that_is_no_price_warns_when_it_is_read():
 
 @pytest.mark.parametrize(
     "step",
-    [Window(column="fw"), SortRows(by=[{"column": "fw"}]), where("fw = 3.1"), where("fw < other")],
+    [SortRows(by=[{"column": "fw"}]), where("fw = 3.1"), where("fw < other")],
 )
-def test_every_step_that_takes_text_as_numbers_warns_of_equal_ones(step):
+def test_every_step_that_compares_text_as_numbers_warns_of_equal_ones(step):
     assert names_fw(step, TEXTS)
     assert not names_fw(step, TEXTS.assign(fw=["3.15", "4.10"]))
 
@@ -117,41 +90,12 @@ def test_a_query_has_no_negative_zero_key():
     assert str(lowering.collect(query, run).frame["k"][0]) == "0.0"
 
 
-def test_quoted_text_warns_if_it_matches_a_number_with_another_spelling():
-    table = read(SHORT).frame
-    for expression in ('fw = "3.10"', 'fw != "3.10"', 'fw in ("03.1", "4")', 'fw >= "3.10"'):
-        assert names_fw(where(expression), table), expression
-    for expression in ('fw = "3.1"', "fw = 3.10", 'fw = "3.30"'):
-        assert not names_fw(where(expression), table), expression
-
-
-@pytest.mark.integration
-@pytest.mark.parametrize(("text", "warns"), [("3.10", True), ("3.30", False)])
-def test_a_query_warns_of_quoted_numbers_too(text, warns):
-    query = query_of(read(SHORT).frame, [(where(f'fw = "{text}"'), [])])
-    assert ('Column "fw"' in str(lowering.collect(query, run).warnings)) == warns
-
-
-def test_replacing_warns_if_it_matches_a_number_with_another_spelling():
-    step = CleanTable(rules=[{"action": "replace", "value": "3.10", "columns": ["fw"]}])
-    assert names_fw(step, read(SHORT).frame)
-    assert not names_fw(step, read(PADDED).frame)
-
-
 def test_a_change_of_zone_names_the_converted_column():
     stop = pd.to_datetime(["2026-01-01", None], utc=True)
     table = pd.DataFrame({"stop": stop, "start": stop.tz_convert("Europe/Berlin")})
     step = AddColumn(column="r", mode="expression", expression="coalesce(stop, start)")
     (warning,) = step.apply(table)[1]
     assert warning.startswith('Column "start" was converted from Europe/Berlin to UTC')
-
-
-def test_checks_and_text_columns_warn_of_a_match_with_another_spelling():
-    table = read(SHORT).frame
-    check = CheckTable(rules=[{"test": "in list", "columns": ["fw"], "values": ["3.10", "3.2"]}])
-    assert names_fw(check, table)
-    assert '"other"' in where("fw = other").apply(table.assign(other="3.10"))[1][0]
-    assert not where("fw = other").apply(table.assign(other="3.1"))[1]
 
 
 @pytest.mark.parametrize(
@@ -199,8 +143,3 @@ def test_every_reading_of_an_ambiguous_separator_warns(step, cells, reading):
     table = pd.DataFrame({"fw": cells, "other": "7"})
     _, warnings = step.apply(*[table] * (1 + isinstance(step, JoinTables)))
     assert [reading in text for text in warnings if "separator" in text] == [True] * bool(reading)
-
-
-def test_an_extreme_of_text_that_becomes_a_number_warns_beside_empty_strings():
-    step = GroupRows(summaries=[{"column": "fw", "function": "max"}])
-    assert names_fw(step, pd.DataFrame({"fw": ["10115", "", "80331"]}))

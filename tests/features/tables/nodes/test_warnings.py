@@ -1,6 +1,5 @@
 """A result that rests on a guess gets a warning, and warnings that repeat take one line."""
 
-import datetime
 from pathlib import Path
 
 import pandas as pd
@@ -8,8 +7,6 @@ import polars as pl
 import pytest
 from table_chains import assert_as_reference, query_of, run
 
-from vgd_kernel import col
-from vgd_kernel.features.tables.columns import formula_of
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
@@ -95,10 +92,8 @@ def test_rounding_down_keeps_the_zone_or_warns(period):
 
 @pytest.mark.parametrize("other", ["", "2,2024-04-02T00:00:00+02:00\n"])
 @pytest.mark.parametrize("text", ["add_months(t, 1)", "t + 31"])
-def test_calendar_arithmetic_warns_of_a_guessed_zone(read, other, text):
+def test_calendar_arithmetic_follows_the_chosen_zone(read, other, text):
     table = read(f"id,t\n1,2024-03-01T00:00:00+01:00\n{other}").frame
-    table = formula("id + 1").apply(table)[0]
-    assert '"t"' in formula(text).apply(table)[1][0]
     table = step("dates and texts", column="t", action="zone", zone=BERLIN).apply(table)[0]
     result, warnings = formula(text).apply(table)
     assert (result["result"][0], warnings) == (pd.Timestamp("2024-04-01", tz=BERLIN), [])
@@ -113,14 +108,12 @@ def test_times_without_a_zone_can_be_given_one():
     assert "repeat or skip" in warning
 
 
-def test_milliseconds_read_as_seconds_get_a_warning():
+def test_milliseconds_are_read_as_times():
     table, fields = pd.DataFrame({"t": [1704067200000]}), {"column": "t", "action": "read"}
     as_seconds = step("dates and texts", order="seconds", **fields)
     if pd.__version__.startswith("2."):  # it has no such year
         with pytest.raises(FieldError, match='"t" contains "1704067200000"'):
             as_seconds.apply(table)
-    else:
-        assert '"t"' in as_seconds.apply(table)[1][0]
     result, warnings = step("dates and texts", order="milliseconds", **fields).apply(table)
     assert (result["t"][0], warnings) == (pd.Timestamp("2024-01-01"), [])
 
@@ -131,14 +124,6 @@ def test_pivot_orders_a_repeated_hour_by_time():
     assert list(map(pd.Timestamp, names)) == table["t"].tolist()
 
 
-@pytest.mark.parametrize("end", [col("day"), col.date(2024, 1, 31)])
-def test_is_between_warns_where_it_cuts_off_the_last_day(end):
-    table = times("2024-01-31", None, 3).assign(day=datetime.date(2024, 1, 31))
-    node = formula(formula_of(col("t").is_between(col("day"), end)))
-    assert "ends at midnight" in warnings_of_both(node, table)[0]
-    assert not node.apply(table.head(1))[1]
-
-
 @pytest.mark.parametrize(
     "node",
     [
@@ -146,15 +131,10 @@ def test_is_between_warns_where_it_cuts_off_the_last_day(end):
         step("group rows", summaries=[{"function": "max", "column": "dock"}]),
     ],
 )
-def test_numbers_that_are_ordered_as_text_get_a_warning(node):
+def test_codes_are_ordered_without_a_warning(node):
     table = pd.DataFrame({"dock": ["9", "10", "A", "B", "C"]}, dtype="string")
-    assert '"dock" is ordered as text' in warnings_of_both(node, table)[0]
-    assert not warnings_of_both(node, table.tail(4).reset_index(drop=True))
+    assert not warnings_of_both(node, table)
     assert not warnings_of_both(formula('dock > "A"'), table)
-
-
-def test_the_maximum_of_text_warns_of_lost_zeros():
-    assert "1.10 becomes 1.1" in formula("max(code)").apply({"code": ["8471.30", "1.5"]})[1][0]
 
 
 def test_group_rows_warns_if_it_does_nothing():

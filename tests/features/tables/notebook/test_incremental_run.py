@@ -85,13 +85,20 @@ def test_nodes_that_a_partial_run_skipped_stay_stale(canvas):
     assert canvas.stale() == ["out", "write"]
 
 
-@pytest.mark.parametrize("expression", ["today()", "date(k)"])
+@pytest.mark.parametrize("expression", ["today()", "date(k)", "date(if(n > 0, 'now', ''))"])
 def test_a_step_that_reads_the_clock_always_runs(canvas, expression):
     Path("a-1.csv").write_text("k,n\nnow,1\n2024-01-01,2\n")
     canvas.flow["add"].set(expression=expression)
     canvas.run()
     assert "add" not in canvas.run()
     assert len(canvas.flow.live.values()) == 1
+
+
+def test_a_column_named_today_is_not_the_clock(canvas):
+    Path("a-1.csv").write_text("k,n,today\nnow,1,5\n")
+    canvas.flow["add"].set(expression="today + 1")
+    canvas.run()
+    assert "add" in canvas.run()
 
 
 def test_a_commit_to_the_log_of_a_database_is_seen(canvas):

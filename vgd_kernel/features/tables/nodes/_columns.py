@@ -348,7 +348,20 @@ def comparable(table: Table, name: str, field: str, template: str = "comparable_
     elif kind == "number":
         numbers(table, name, field, is_check=functions()["has_codes"](column))  # likewise
         warn_of_equal_numbers(table, name)
+    else:
+        table.warn(*day_order_warnings(name, column))
     return template.format(table.column(name))
+
+
+def day_order_warnings(name: str, column: pd.Series[Any]) -> list[str]:
+    """Return a warning if dates such as 01/02/2024 stay text, since either part may be the day."""
+    are_dates = functions()["matching_share"](column, r"\d\d?[-/]\d\d?[-/]\d{4}\b.*") >= 0.5
+    if not are_dates or functions()["order_kind"](column) != "text":
+        return []
+    return [
+        f'Column "{name}" is ordered as text, because its dates do not show which part is the '
+        'day. Convert it with "dates and text".'
+    ]
 
 
 _MONTH = r"(?i:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[A-Za-z]{0,6}\.?"

@@ -23,6 +23,7 @@ from pydantic import AfterValidator, ValidationInfo
 from vgd_kernel.features.tables.nodes._code_tree import callee, tree_of
 from vgd_kernel.features.tables.nodes._columns import (
     LongNumber,
+    day_order_warnings,
     looks_like_numbers,
     read_number,
     warn_of_equal_numbers,
@@ -480,17 +481,11 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if _needs_all_digits(scope, left, right):
         exact = scope.decimals if left.is_decimal or right.is_decimal else scope.exact
         return Value(f'compare_exactly({exact(left)}, "{sign}", {exact(right)})', "boolean")
-    is_by_value = _may_compare_by_value(sign, left, right)
-    numerals = [
-        x.column for x in (left, right) if is_by_value and x.column and scope.holds_numbers(x)
-    ]
-    left, right = scope.alike(left, right)
-    if is_by_value:
-        if (frame := scope.table.frame) is not None and len(numerals) == 2:
-            for name in numerals:
-                warn_of_unclear_separator(scope.table, name, frame[name])
-            warn_of_equal_numbers(scope.table, *numerals)
+    if _may_compare_by_value(sign, left, right):
+        _warn_of_text_readings(scope, left, right)
+        left, right = scope.alike(left, right)
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
+    left, right = scope.alike(left, right)
     left = scope.series(left)
     if type(right.constant) is datetime.date:  # a day stands for all of its hours
         day = right.constant
@@ -503,6 +498,20 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
     if scope.may_be_na or scope.may_gain_na:
         return Value(f"({code}).fillna({sign == '!='})", "boolean")
     return Value(code, "boolean", Binding.COMPARISON)
+
+
+def _warn_of_text_readings(scope: Scope, *values: Value) -> None:
+    """Warn if text columns that are compared by value have ambiguous dates or numbers."""
+    table = scope.table
+    if table.frame is None:
+        return
+    names = [value.column for value in values if value.column]
+    for name in names:
+        table.warn(*day_order_warnings(name, table.frame[name]))
+    if len(names) == 2 and all(map(scope.holds_numbers, values)):
+        for name in names:
+            warn_of_unclear_separator(table, name, table.frame[name])
+        warn_of_equal_numbers(table, *names)
 
 
 def _compare_clock(sign: str, text: Value, times: Sequence[Value]) -> Value:
@@ -596,7 +605,8 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
         if filled and all(type(item.constant) is datetime.date for item in filled):
             code += ".dt.normalize()"
         dates = [item.code for item in filled if _may_compare_by_value("==", value, item)]
-        if dates and value.column:
+        if dates:
+            _warn_of_text_readings(scope, value)
             code = f"as_listed_dates({code}, [{', '.join(dates)}])"
         items_code = f"[{', '.join(item.code for item in filled)}]"
         frame = scope.table.frame

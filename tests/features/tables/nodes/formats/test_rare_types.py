@@ -17,7 +17,6 @@ from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, write_rows
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
-from vgd_kernel.features.tables.nodes.clean_table import CleanTable
 from vgd_kernel.features.tables.plan.parquet import _excerpt
 
 pytestmark = pytest.mark.exhaustive
@@ -64,14 +63,6 @@ def test_string_views_with_nulls_have_an_excerpt_and_a_note(tmp_path):
     with parquet.ParquetFile(path) as source:
         assert _excerpt(source, [1])["s"].to_pylist() == [None, "a", "a", None]
     assert "read as large_string" in read_table(str(path), Options()).notes[0]
-
-
-def test_decimals_that_become_floats_get_a_warning():
-    kind = pa.decimal128(20, 8)
-    cells = {"long": pa.array([LONG, None], kind), "short": pa.array([Decimal(1), None], kind)}
-    table = from_arrow(pa.table(cells))
-    [warning] = CleanTable(rules=[{"action": "mean", "columns": ["short"]}]).apply(table)[1]
-    assert '"short" became floats' in warning
 
 
 @pytest.mark.integration

@@ -215,7 +215,9 @@ class Translator:
                 return self.term(column)
             case ast.Call(ast.Name("expect_text" | "as_listed_dates" as name), [column, *_]):
                 is_compared = name != "expect_text"
-                self.checks.append(holds_words(value.name, is_compared=is_compared))
+                self.checks.append(
+                    holds_words(value.name, is_ordered=is_compared, is_compared=is_compared)
+                )
                 self.is_row_wise = False
                 return self.term(column)
             case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):

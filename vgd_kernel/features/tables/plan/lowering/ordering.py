@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 import pandas as pd
 import polars as pl
 
+from vgd_kernel.features.tables.nodes._columns import day_order_warnings
 from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK, UNIT
 from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind, spells_a_time_twice
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
@@ -33,7 +34,7 @@ def may_be_number(text: pl.Expr) -> pl.Expr:
     return text.str.contains(rf"^(?:[-+(−–\s\x1c-\x1f]|{UNIT})*\.?[0-9]")
 
 
-def holds_words(name: str, *, is_compared: bool = False) -> Check:
+def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False) -> Check:
     """Return a check that pandas does not take a text column for numbers or times."""
 
     def column(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
@@ -54,6 +55,8 @@ def holds_words(name: str, *, is_compared: bool = False) -> Check:
             kind = order_kind(values, is_compared)
             if kind != "text":
                 raise NotLowered(f'Column "{name}" holds {kind}s as text, which pandas converts.')
+            if is_ordered:
+                return day_order_warnings(name, values)
         return []
 
     return Check(measure, judge)
