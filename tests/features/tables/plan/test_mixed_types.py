@@ -131,7 +131,7 @@ def check(op, first, second):
                 assert_as_reference(lowering.collect(query, run), table, [(step, others)])
         is_excused |= any(re.match('Column "[xy]"|The sum of "x"', text) for text in warnings)
         # Where no one type holds the values, they stay Python objects.
-        is_excused |= frame["x"].dtype == object and kind_of(frame["x"]) in ("number", "date")
+        is_excused |= frame["x"].dtype == object and kinds in ({"number"}, {"date"})
         if is_excused:
             continue
         stored = to_arrow(frame)

@@ -11,10 +11,7 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.inspection.function_previews import sandboxed_call
-from vgd_kernel.features.tables.nodes._file_rows import (
-    keeps_index,
-    numbered_by,
-)
+from vgd_kernel.features.tables.nodes._file_rows import keeps_index, numbered_by
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes.pipe import Pipe
 from vgd_kernel.features.tables.preview import (

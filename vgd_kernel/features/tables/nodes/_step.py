@@ -21,11 +21,7 @@ from pydantic import BeforeValidator
 
 from vgd_kernel.features.tables.empty_lists import blank_table, is_blank, is_partial, note_origin
 from vgd_kernel.features.tables.nodes._expression_parser import with_variables
-from vgd_kernel.features.tables.nodes._file_rows import (
-    input_jumps,
-    keeps_index,
-    numbered_by,
-)
+from vgd_kernel.features.tables.nodes._file_rows import input_jumps, keeps_index, numbered_by
 from vgd_kernel.features.tables.nodes._frames import names, table_payload, to_table
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.features.tables.nodes._helpers import functions

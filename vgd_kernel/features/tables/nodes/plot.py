@@ -16,10 +16,7 @@ from vgd_kernel.features.tables.nodes._chart_rows import (
     plain_rows,
 )
 from vgd_kernel.features.tables.nodes._figure import Chart, Json, Kind, Summary
-from vgd_kernel.features.tables.nodes._file_rows import (
-    input_jumps,
-    numbered_by,
-)
+from vgd_kernel.features.tables.nodes._file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._frames import names, to_frame
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table
 from vgd_kernel.features.tables.preview import Arrival, Preview

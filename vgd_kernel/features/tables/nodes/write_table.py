@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.empty_lists import (
 )
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._appends import Appends, SaveOnce
-from vgd_kernel.features.tables.nodes._file_rows import input_jumps, renumbering
+from vgd_kernel.features.tables.nodes._file_rows import input_jumps, numbered_by
 from vgd_kernel.features.tables.nodes._formats.options import Format, Options, TableError
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
@@ -273,7 +273,7 @@ class WriteTable(TableFileNode):
             try:
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
-                with renumbering(input_jumps(ctx, msg)):
+                with numbered_by(input_jumps(ctx, msg)):
                     rows, warnings = await asyncio.to_thread(store, msg, locate(name), once)
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
