@@ -146,7 +146,11 @@ class Cleaning(Item):
 
     def _column(self, table: Table, name: str, field: str) -> str:
         if self.action in _FILLS:
-            return self._filled(table, name, field)
+            code = self._filled(table, name, field)
+            if self.action not in ("down", "up") and _has_complete_integers(table, name):
+                # An exported script may get a table that has empty cells.
+                return f"filled_if_needed({table.column(name)}, {code})"
+            return code
         match self.action:
             case "trim":
                 is_text = table.kind(name) in ("text", "unknown")
@@ -363,13 +367,22 @@ def _fills_as_floats(table: Table, name: str) -> bool:
     return column.dtype == object and column.dropna().infer_objects().dtype.kind in "iu"
 
 
+def _has_complete_integers(table: Table, name: str) -> bool:
+    if table.frame is None:
+        return False
+    column = table.frame[name]
+    return column.dtype.kind in "iu" and not column.hasnans
+
+
 def _with_fractions(table: Table, name: str, code: str) -> str:
-    """Return the code of numbers as floats, except for integers without empty cells."""
+    """Return the code of numbers as floats, with a warning if that rounds them."""
     if table.frame is None:
         return code
     column = table.frame[name]
-    if column.dtype.kind in "fm" or (column.dtype.kind in "iu" and not column.hasnans):
+    if column.dtype.kind in "fm":
         return code
+    if _has_complete_integers(table, name):  # they are kept, so nothing is rounded
+        return f'{code}.astype("float64")'
     if _is_calculated(table, name) and not functions()["fits_floats"](column):
         advice = "To keep all digits, fill it with a value."
         table.warn(f'Column "{name}" may be rounded, as floats have about 15 digits. {advice}')

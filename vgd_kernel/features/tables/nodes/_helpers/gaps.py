@@ -90,8 +90,14 @@ def keep_integers(values: Any) -> Any:
     return values.astype("int64") if values.dtype == "int32" else values
 
 
+def filled_if_needed(values: Any, filled: Any) -> Any:
+    """Return the filled copy of a column only if it has empty cells, so integers stay integers."""
+    return filled if values.hasnans else values
+
+
 __all__ = (
     "allow_gaps",
+    "filled_if_needed",
     "keep_integers",
     "make_table",
     "nan_as_empty",

@@ -220,7 +220,9 @@ class Translator:
                 )
                 self.is_row_wise = False
                 return self.term(column)
-            case ast.Call(ast.Name("expect_format" | "expect_negatable"), [column, *_]):
+            case ast.Call(
+                ast.Name("expect_format" | "expect_negatable" | "filled_if_needed"), [column, *_]
+            ):
                 return self.term(column)
             case ast.Call(ast.Name("parse_numbers" | "parse_times" as name), [column, *rest]) if (
                 is_strings(self.value(column)) and value.count()
