@@ -852,12 +852,13 @@ class _SharedMethods:
         keep_types: bool = False, header_row: float | str | None = None,
         header_rows: float | str | None = None, footer_rows: float | str | None = None,
         quoted: bool = True, on_misfit: Literal["warn", "fail"] = "warn", at_start: bool = True,
-        file_column: str = "", join_columns: bool = False, s3_key_id: str | None = None,
-        s3_secret: str | None = None, description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        file_column: str = "", join_columns: bool = False, na_values: Sequence[str] | None = None,
+        s3_key_id: str | None = None, s3_secret: str | None = None, description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Reads a table from CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 

@@ -83,7 +83,7 @@ def test_column_menus_build_a_report_that_is_named_after_its_source(lab: Lab, pa
 
 @pytest.mark.long("e2e/test_guided_report.py")
 def test_bad_cells_and_a_renamed_column_are_explained(lab: Lab, page: Page) -> None:
-    (lab.root / "fares.csv").write_text("Station,Fare\nA,1\nA,2.5\nB,n/a\nB,4\nC,5\nC,6\n")
+    (lab.root / "fares.csv").write_text("Station,Fare\nA,1\nA,2.5\nB,#REF!\nB,4\nC,5\nC,6\n")
     cell = """from vgd_kernel import Flow, col
 flow = Flow("fares")
 rides = flow.read_table("fares.csv", name="read").filter_rows(col("Station") != "C")
@@ -94,7 +94,7 @@ flow"""
     expect(editor.get_by_test_id("run-state")).to_contain_text("Finished")
     editor.get_by_test_id("node-read").click()
     use_tool(editor, "problems")
-    expect(editor.get_by_test_id("problems-panel")).to_contain_text('"n/a" is not a number')
+    expect(editor.get_by_test_id("problems-panel")).to_contain_text('"#REF!" is not a number')
     choose_step(editor, "Fare", "Rename…")
     user = Builder(page)
     user.field("renames.0.to").fill("Price")

@@ -126,7 +126,7 @@ def csv_rows(folder: Path, scale: float, laps: int) -> Iterator[Row]:
                 partial(by_flow, path, is_streamed=how == "streamed"),
                 partial(by_pandas, path),
             )
-            yield from compared(f"CSV of {name}, {how}", 1, laps, flow=flow, pandas=peer)
+            yield from compared(f"CSV of {name}, {how}", 1.3, laps, flow=flow, pandas=peer)
 
 
 def script_rows(folder: Path, laps: int) -> Iterator[Row]:

@@ -91,7 +91,7 @@ def test_durations_in_sqlite_keep_their_meaning_or_warn():
     spans = [datetime.timedelta(hours=7.75)]
     with source(w=spans).sql(table="t", file="a.sqlite").flow.run() as run:
         assert run.wait(60)
-    assert "seconds" in read_table("a.sqlite", Options()).warnings[0]
+    assert "seconds" in read_table("a.sqlite", Options()).notes[0]
     for options in (Options(keeps_types=True), Options(types={"w": "duration"})):
         assert read_table("a.sqlite", options).frame["w"].tolist() == spans
     assert "cannot add up" in outcome(source(w=spans), "b.sqlite")[1]

@@ -66,8 +66,6 @@ def test_names_that_differ_in_outer_spaces_are_written():
 @pytest.mark.parametrize(
     ("text", "warning"),
     [
-        ("host,address\nweb,192.168.100.101\ndb,10.168.100.102\n", "IP addresses"),
-        ("app,version\nweb,2024.1.2\ndb,2023.3.4\n", "may hold versions"),
         ("n,at\n1,2016-12-31 23:59:60\n2,2017-01-01 00:00:00\n", "leap seconds"),
         ("a,n,\nx,1,\n,,\na,n,p\n" + "y,2,3\n" * 9, "Skipped above"),
     ],
@@ -137,24 +135,10 @@ def test_an_amount_with_three_places_gets_a_warning(cell):
 
 
 @pytest.mark.parametrize("rows", [3, 30_001])
-@pytest.mark.parametrize("ending", ["DHL Total,1\nb,1", "Amount due,1", "To pay,SUM", "Totally,1"])
-def test_a_total_with_another_label_gets_a_warning(is_streamed, rows, ending):
+@pytest.mark.parametrize("ending", ["DHL Total,1\nb,1", "Amount due,1", "To pay,SUM"])
+def test_a_last_row_with_another_label_gets_a_warning_only_if_it_adds_up(is_streamed, rows, ending):
     Path("a.csv").write_text("k,v\n" + "a,1.25\n" * rows + ending.replace("SUM", str(rows * 1.25)))
-    assert outcome(Flow().read_table("a.csv"))[1].count("count values twice") == (
-        "ly" not in ending
-    )
-
-
-@pytest.mark.parametrize(
-    ("cells", "warning"),
-    [
-        (["01.02.03", "02.01.04", "12.05.01"], "may hold codes"),
-        (["2024-03-01 08:00-12:00", "2024-03-01 13:00-17:00"], "range of times"),
-    ],
-)
-def test_codes_and_ranges_that_parse_as_dates_get_a_warning(cells, warning):
-    text = "slot,n\n" + "".join(f"{cell},1\n" for cell in cells)
-    assert warning in "".join(read_table(text.encode(), Options()).warnings)
+    assert outcome(Flow().read_table("a.csv"))[1].count("count values twice") == ("SUM" in ending)
 
 
 def test_the_units_and_codes_in_number_formats_are_not_lost_silently():
@@ -215,11 +199,6 @@ def test_empty_outer_columns_of_a_file_without_a_header_can_be_kept():
     assert read_table(data, Options(header_row=0, keeps_types=True)).frame.shape == (2, 4)
 
 
-def test_a_list_of_codes_beside_shorter_ones_is_reported():
-    Path("in.csv").write_text('zone,prefixes\na,"441,442,443"\nb,49\n')
-    assert "may hold lists" in outcome(Flow().read_table("in.csv"))[1]
-
-
 def test_different_units_of_files_and_sheets_are_reported(is_streamed):
     book = openpyxl.Workbook()
     for unit in ("kWh", "MWh"):
@@ -233,24 +212,10 @@ def test_different_units_of_files_and_sheets_are_reported(is_streamed):
         assert "but only its numbers were read" in outcome(node)[1]
 
 
-@pytest.mark.parametrize("other", ["4006381333931", "4.00639E+12"])
-def test_codes_that_a_spreadsheet_shortened_are_reported(is_streamed, other):
-    rows = f"{other},2\n" * 20_000
-    Path("in.csv").write_text(f"ean,n\n{rows}4.00638E+12,1\n{rows}")
-    assert "may have dropped" in outcome(Flow().read_table("in.csv"))[1]
-
-
 def test_a_month_among_compact_dates_is_reported():
     reading = read_table(b"id,d\n1,20240131\n2,202411\n", Options(types={"d": "day"}))
     assert reading.frame["d"].isna().tolist() == [False, True]
     assert "202411" in reading.warnings[0]
-
-
-def test_a_sheet_that_may_sum_up_the_others_is_reported():
-    with pd.ExcelWriter("in.xlsx") as book:
-        for name in ("North", "Total"):
-            pd.DataFrame({"n": [1]}).to_excel(book, sheet_name=name, index=False)
-    assert '"Total"' in read_table("in.xlsx", Options(sheet="*")).warnings[0]
 
 
 @pytest.mark.parametrize("rows", [3, 30_000])

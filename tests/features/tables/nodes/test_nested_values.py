@@ -172,7 +172,7 @@ def test_a_typed_field_that_no_record_has_keeps_its_type():
 @pytest.mark.parametrize("rows", [3, 300_000])
 def test_an_empty_last_record_is_treated_like_any_other(rows):
     data = b"a,b\n" + b"x,1\n" * rows + b",\n\n"
-    assert "Skipped as empty" in read_table(data, Options()).warnings[0]
+    assert "Skipped as empty" in read_table(data, Options()).notes[0]
     assert len(read_table(data, Options(keeps_types=True)).frame) == rows + 1
 
 

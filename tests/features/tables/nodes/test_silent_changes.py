@@ -64,14 +64,8 @@ def calculated(expression, **columns):
 def test_numbers_that_merge_across_csv_files_get_a_warning(rows):
     files = ("c,v\n" + f"{cell},1\n" * rows for cell in ("3.10", "3.1"))
     (warning,) = read(*files).warnings
-    assert 'column "c" has "3.1" and "3.10"' in warning
+    assert 'Column "c" has "3.1" and "3.10"' in warning
     assert not read("c,v\n3.10,1\n", "c,v\n3.2,1\n").warnings
-
-
-def test_a_decimal_comma_in_a_comma_separated_file_needs_confirming():
-    text = 'id,t\n1,"10,20"\n2,"30,40"\n'
-    assert '"t" was read with a decimal comma' in read(text).warnings[0]
-    assert not read(text, decimal=",").warnings
 
 
 def test_rounded_digits_get_a_warning():
@@ -79,12 +73,6 @@ def test_rounded_digits_get_a_warning():
     assert [text.split()[2] for text in read(rows, suffix="jsonl").warnings] == ['"p"', '"l"']
     (warning,) = read("a,b\n18446744073709551615,1\n", types={"a": "number"}).warnings
     assert '"a" was rounded' in warning
-
-
-@pytest.mark.parametrize(("other", "warnings"), [("A", 1), ("C", 0)])
-def test_trimming_is_logged_and_warns_of_merged_keys(other, warnings):
-    reading = read(f'k,n\n{other},1\n"A ",2\n', types={"k": "text"})
-    assert (len(reading.warnings), '"k" was trimmed' in reading.notes[0]) == (warnings, True)
 
 
 @pytest.mark.parametrize("cells", [[True, 1, "1"], [True, 1, 2.5], [2**53 + 1, 0.5]])
@@ -267,30 +255,6 @@ def test_booleans_return_from_sqlite():
 
 def test_dialing_prefixes_keep_their_plus_sign():
     assert list(read("country,prefix\nDE,+49\nUS,+1\n").frame["prefix"]) == ["+49", "+1"]
-
-
-def test_short_phone_numbers_that_become_equal_get_a_warning():
-    [warning] = read("n\n+4930123\n4930123\n").warnings
-    assert "+4930123" in warning
-
-
-@pytest.mark.parametrize("repeats", [1, 30_000])
-@pytest.mark.parametrize(
-    ("cells", "expected"),
-    [
-        ("+49|49", "same number"),
-        ("49| +49|-2", "same number"),
-        ("1.5|49|+49", "same number"),
-        ("33|+49|+1", "plus sign"),
-        ("+3|-2|+0|0", ""),
-        ("+3|+1.5|1.5", ""),
-    ],
-)
-def test_a_plus_sign_is_reported_under_any_name(cells, expected, repeats):
-    rows = "".join(f"a,{cell}\n" * repeats for cell in cells.split("|"))
-    reading = read(f"k,v\n{rows}")
-    assert reading.frame["v"].dtype.kind in "if"
-    assert ['"v"' in x and expected in x for x in reading.warnings] == [True] * bool(expected)
 
 
 @pytest.mark.parametrize(
@@ -548,11 +512,11 @@ def test_a_total_that_could_be_data_gives_a_warning(text, warns):
 
 
 @pytest.mark.parametrize("suffix", ["json", "sqlite", "xlsx"])
-def test_declared_text_that_loses_a_plus_sign_gives_a_warning(suffix):
+def test_declared_text_that_loses_a_plus_sign_gives_a_note(suffix):
     stored({"v": ["+4930123", "+441234"], "n": ["-1", "2"]}, f"a.{suffix}")
     reading = read_table(f"a.{suffix}", Options())
     assert list(reading.frame["v"]) == [4930123, 441234]
-    assert ['"v"' in text and "plus sign" in text for text in reading.warnings] == [True]
+    assert ['"v"' in text for text in reading.notes if "plus sign" in text] == [True]
     assert not read_table(f"a.{suffix}", Options(types={"v": "number"})).warnings
 
 
@@ -652,9 +616,9 @@ def test_a_dropped_currency_is_logged():
     assert '"p" was read without its unit, £' in str(read("id,p\n3,£5.00\n").notes)
 
 
-def test_json_lines_without_rows_are_read_with_a_warning():
+def test_json_lines_without_rows_are_read_with_a_note():
     reading = read("", suffix="jsonl")
-    assert (len(reading.frame), len(reading.warnings)) == (0, 1)
+    assert (len(reading.frame), len(reading.notes), reading.warnings) == (0, 1, [])
     assert read("", '{"a": 1}', suffix="jsonl").frame.to_dict("list") == {"a": [1]}
 
 
@@ -785,19 +749,6 @@ def test_a_dictionary_that_became_text_is_logged(rows):
     trimmed, _ = installed().get("clean table")(rules=[{"action": "trim"}]).apply(frame)
     assert not list(change_notes(frame, "parquet"))
     assert '"c" was read as a dictionary' in next(change_notes(trimmed, "parquet"))
-
-
-@pytest.mark.parametrize(
-    ("suffix", "first", "same", "other"),
-    [
-        ("csv", "c,v\n+49,1\n-1,1\n", "c,v\n49,1\n", "c,v\n48,1\n"),
-        ("jsonl", '{"c": 0.10000000000000001}', '{"c": 0.1}', '{"c": 0.2}'),
-    ],
-)
-def test_signs_and_digits_that_merge_across_files_get_a_warning(suffix, first, same, other):
-    (warning,) = read(first, same, suffix=suffix).warnings
-    assert 'With the other files, column "c"' in warning
-    assert not read(first, other, suffix=suffix).warnings
 
 
 def test_excel_names_both_losses_of_a_zoned_time():

@@ -33,7 +33,7 @@ from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.testing.clock import VirtualClock
 
-CSV = b"Prices\nitem;price\ntea;1,5\njam;n/a\nfig;2\n"
+CSV = b"Prices\nitem;price\ntea;1,5\njam;#REF!\nfig;2\n"
 FORMULAS = pd.DataFrame({"=name": ["=1+1", "@x", "'-2", "plain"], "n": [-1, 2, 3, 4]})
 
 
@@ -74,7 +74,7 @@ def test_a_flow_that_begins_with_read_table_runs_by_itself() -> None:
     assert Path(msg["filename"]).read_text() == "item,price\ntea,1.5\njam,\nfig,2.0\n"
     assert Path(msg["filename"]).stem.count("-") == 2
     assert msg["warnings"] == [
-        'in.csv: Row 4, column "price": "n/a" is not a number; the cell was left empty.'
+        'in.csv: Row 4, column "price": "#REF!" is not a number; the cell was left empty.'
     ]
 
 

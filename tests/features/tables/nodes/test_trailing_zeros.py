@@ -48,12 +48,6 @@ def test_steps_do_not_warn_of_how_a_file_spelled_its_numbers():
         assert (len(frame), warnings) == (2, [])
 
 
-def test_declared_text_that_is_no_price_warns_when_it_is_read():
-    assert "trailing zeros" in read('[{"fw": "3.9"}, {"fw": "3.10"}]').warnings[0]
-    assert "versions" in read('[{"fw": "4.25"}, {"fw": "3.10"}]').warnings[0]
-    assert not read('[{"due": "4.25"}, {"due": "3.10"}]').warnings
-
-
 @pytest.mark.parametrize(
     "step",
     [SortRows(by=[{"column": "fw"}]), where("fw = 3.1"), where("fw < other")],
@@ -69,10 +63,9 @@ def test_a_number_and_its_text_do_not_merge_silently():
     assert names_fw(UniqueRows(), read('[{"fw": 1}, {"fw": true}]', keeps_types=True).frame)
 
 
-@pytest.mark.parametrize("footer_rows", [None, 1])
-def test_a_subtotal_above_a_total_is_flagged(footer_rows):
-    reading = read("n,v\nA,10\nB,25\nSubtotal,35\nC,4\nTotal,39\n", footer_rows=footer_rows)
-    assert 'Row 4 ("Subtotal")' in reading.warnings[0]
+def test_a_total_that_subtotals_keep_from_adding_up_is_flagged():
+    (warning,) = read("n,v\nA,10\nB,25\nSubtotal,35\nC,4\nTotal,39\n").warnings
+    assert 'Row 6 ("Total") may be a total' in warning
 
 
 @pytest.mark.parametrize("expression", ["round(a * f, 2)", "a + f", "running_sum(a * f)"])
@@ -96,17 +89,6 @@ def test_a_change_of_zone_names_the_converted_column():
     step = AddColumn(column="r", mode="expression", expression="coalesce(stop, start)")
     (warning,) = step.apply(table)[1]
     assert warning.startswith('Column "start" was converted from Europe/Berlin to UTC')
-
-
-@pytest.mark.parametrize(
-    ("cells", "count"),
-    [('"12", " 12", "13"', 1), ('"49", "NA", "-"', 1), ('"49", "NA", "", null, " 50"', 0)],
-)
-def test_declared_text_that_merges_by_spaces_or_as_missing_warns(cells, count):
-    rows = ", ".join(f'{{"n": 1, "c": {cell}}}' for cell in cells.split(", "))
-    reading = read(f"[{rows}]", format="json")
-    assert reading.frame["c"].dtype.kind in "if"
-    assert len([text for text in reading.warnings if 'Column "c"' in text]) == count
 
 
 def test_a_quotient_times_a_decimal_is_rounded_like_the_exact_product():

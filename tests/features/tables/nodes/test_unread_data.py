@@ -90,10 +90,10 @@ def test_remote_partitions_are_read_beside_a_stray_file(tmp_path):
         ({"a": [{"x": 1}], "b": [{"y": 1}] * 2}, "a", (1, 1), ""),
         ({"data": [{"x": 1}], "errors": []}, "", (1, 1), ""),
         ({"data": [], "errors": [{"x": 1}]}, "", (1, 1), 'not from "data"'),
-        ({"data": [], "total": 0}, "", (0, 0), "is empty"),
+        ({"data": [], "total": 0}, "", (0, 0), ""),
         ({"orders": [], "total": 0}, "", (1, 2), "as one row"),
-        ({"orders": [], "total": 0}, "orders", (0, 0), "is empty"),
-        ([], "", (0, 0), "is empty"),
+        ({"orders": [], "total": 0}, "orders", (0, 0), ""),
+        ([], "", (0, 0), ""),
     ],
 )
 def test_the_choice_of_a_json_list_is_never_silent(content, sheet, shape, warning):

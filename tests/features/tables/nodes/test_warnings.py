@@ -149,15 +149,6 @@ def test_filling_can_keep_words(rule):
     assert (result["stop"].tolist(), warnings) == (["10", "20", "HUB"], [])
 
 
-@pytest.mark.parametrize(
-    "cells", [['"101,102"', '"101,102,103"'], ["2024-10-26 00:00-01:00", "2024-10-26 01:00-01:00"]]
-)
-def test_cells_that_may_be_lists_or_ranges_get_a_warning(read, cells):
-    text = "id,Slot\n" + "".join(f"1,{cell}\n" for cell in cells)
-    assert '"Slot"' in read(text).warnings[0]
-    assert not read(text, types={"Slot": "text"}).warnings
-
-
 def test_warnings_about_several_files_spell_the_column_as_they_do(read):
     assert 'Column "Tariff"' in read("id,Tariff\n1,2\n", "id,Tariff\n1,day\n").warnings[0]
 
@@ -184,7 +175,7 @@ def test_only_warnings_about_the_same_thing_are_summarized() -> None:
 
 def test_files_with_the_same_flaw_share_a_line(tmp_path: Path) -> None:
     for month, gaps in enumerate((2, 3, 8), 1):
-        (tmp_path / f"{month}.csv").write_text("n,price\n" + "1,n/a\n" * gaps + "1,2\n" * 20)
+        (tmp_path / f"{month}.csv").write_text("n,price\n" + "1,#REF!\n" * gaps + "1,2\n" * 20)
     (warning,) = read_table(str(tmp_path / "*.csv"), Options()).warnings
     assert warning.startswith("1.csv: 2 cells")
     assert warning.endswith('Likewise in "2.csv", "3.csv".')

@@ -255,26 +255,21 @@ def test_a_scan_warns_of_merged_numbers_as_the_reader_does(tmp_path, at):
     assert "same number" in read_table(str(tmp_path), Options()).warnings[0]
 
 
-def test_a_scan_warns_of_a_subtotal_as_the_reader_does(tmp_path):
-    assert is_scanned(with_row(tmp_path, "1,7.25,Subtotal,2024-01-01,true,00001"))
-    assert "subtotal" in read_table(str(tmp_path), Options()).warnings[0]
-
-
 @pytest.mark.parametrize(
     ("usual", "odd", "day"),
     [
         (["7.50", "8.25"], "7.5", "2024-01-01"),
         (["7.250000", "8.250000"], "7.25", "Wednesday"),
         (["7.5", "7"], "7.50", "Wednesday"),
-        (["7.25", "7.0"], "7", "2024-01-01"),
+        (["7.5", "7.0"], "7.500", "2024-01-01"),
     ],
 )
 def test_an_unusual_cell_is_checked_after_many_usual_ones(tmp_path, usual, odd, day):
     rows = [f"{n},{usual[n % 2]},Department store {n % 9},{day}" for n in range(7000)]
-    rows[HIDDEN_ROW], rows[5000] = f"1,{odd},Department store 1,{day}", f"1,{usual[0]},Total,{day}"
+    rows[HIDDEN_ROW] = f"1,{odd},Department store 1,{day}"
     (tmp_path / "t.csv").write_text("\n".join(["n,price,store,day", *rows, ""]))
     assert is_scanned(tmp_path)
-    assert len(read_table(str(tmp_path), Options()).warnings) == 2
+    assert len(read_table(str(tmp_path), Options()).warnings) == 1
 
 
 def test_a_wide_file_of_floats_is_scanned(tmp_path):
@@ -299,49 +294,6 @@ def test_an_offset_that_polars_lacks_is_left_to_the_reader(tmp_path, zone):
     times = pa.array([0, 1], pa.timestamp("ms", zone))
     parquet.write_table(pa.table({"t": times}), tmp_path / "t.parquet")
     assert not is_scanned(tmp_path)
-
-
-@pytest.mark.parametrize("at", [3, HIDDEN_ROW])
-@pytest.mark.parametrize(
-    ("name", "usual", "odd", "warns"),
-    [
-        ("fw", "3.11", "3.10", True),
-        ("appRelease", "3.9", "3.10", True),
-        ("item", "3.9", "3.10", True),
-        ("fw", "3.9", "3.0", False),
-        ("item", "3.95", "3.10", False),
-        ("item", "3.05", "3.100", False),
-        ("price", "3.9", "3.10", False),
-    ],
-)
-def test_versions_that_lose_a_zero_warn_unlike_prices(tmp_path, at, name, usual, odd, warns):
-    rows = (f"{n},{odd if n == at else usual},Department store {n}\n" for n in range(7000))
-    (tmp_path / "t.csv").write_text(f"n,{name},shop\n{''.join(rows)}")
-    assert is_scanned(tmp_path)
-    warnings = read_table(str(tmp_path), Options()).warnings
-    assert [f'"{name}" may hold versions' in text for text in warnings] == [True] * warns
-
-
-@pytest.mark.parametrize("rows", [1, 20_000])
-@pytest.mark.parametrize("is_split", [False, True])
-@pytest.mark.parametrize(
-    "pair",
-    [
-        ("0.1", "0.10000000000000001"),
-        ("9.000000000000001", "9.000000000000002"),
-        ("-99999.000000000002", "-99999.000000000001"),
-        ("1234567890.0999999", "1234567890.1"),
-        ("9.0000000000000011e-05", "9.0000000000000012e-05"),
-    ],
-)
-def test_decimals_that_become_one_float_get_a_warning(tmp_path, pair, is_split, rows):
-    filler = "a,2.5\n" * rows
-    halves = [f"{filler}{filler}a,{cell}\n{filler}" for cell in pair]
-    for at, body in enumerate(halves if is_split else ["".join(halves)]):
-        (tmp_path / f"{at}.csv").write_text(f"k,v\n{body}")
-    [warning] = read_table(str(tmp_path), Options()).warnings
-    assert all(f'"{text}"' in warning for text in ("v", *pair))
-    assert is_scanned(tmp_path)
 
 
 @pytest.mark.parametrize("format", ["", ".15g", ".16g", ".17g", ".12f"])

@@ -87,6 +87,11 @@ def _known_type(name: Any) -> Any:
     return name
 
 
+def _as_list(markers: Any) -> Any:
+    """Accept a single marker, as pandas does."""
+    return [markers] if isinstance(markers, str | int | float) else markers
+
+
 class TypeOfColumn(Item):
     """The type that a column is to have."""
 
@@ -110,6 +115,10 @@ class ReadTable(TableFileNode):
     choose. So does a column with text among its numbers or dates; set its type to read such cells
     as empty. Times with a UTC offset keep their local time. The **column types** `decimal(12,2)`
     and `day` give exact decimals and dates without a time.
+
+    `NA`, `NULL` and `n/a` among numbers or dates are empty cells. If a file uses `NA` or `NULL` in
+    that way, they are also empty in its text columns, unless they are quoted or the column's type
+    is set to text. To choose the markers yourself, list them under **Missing value markers**.
 
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in
@@ -148,6 +157,7 @@ class ReadTable(TableFileNode):
             "types": hint(),
             "types.column": hint(widget="column", table="result", half=True),
             "types.type": hint(widget="guessed", labels=_TYPES, half=True),
+            "naValues": hint(),
             "keepTypes": hint(),
             "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
             "headerRows": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
@@ -242,6 +252,12 @@ class ReadTable(TableFileNode):
     join_columns: bool = Field(
         default=False, alias="joinColumns", title="Files may have different columns"
     )
+    na_values: Annotated[list[Text], BeforeValidator(_as_list)] = Field(
+        default=[],
+        alias="naValues",
+        title="Missing value markers",
+        description="These values, such as NA or -999, become empty cells in every column.",
+    )
 
     def is_source(self) -> bool:
         """Return whether it may read without an input message."""
@@ -304,6 +320,7 @@ def options_of(node: ReadTable) -> Options:
         footer_rows=_count(node.footer_rows, "footerRows"),
         sheet=node.sheet,
         types={each.column: each.type for each in node.types if each.column},
+        na_values=tuple(marker.strip() for marker in node.na_values if marker.strip()),
         keeps_types=node.keep_types,
         is_strict=node.on_misfit == "fail",
         joins_columns=node.join_columns,

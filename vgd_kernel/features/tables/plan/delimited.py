@@ -22,14 +22,8 @@ import pyarrow as pa
 import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column
-from vgd_kernel.features.tables.nodes._formats.columns import (
-    MAY_BE_VERSIONS,
-    SAME_NUMBER,
-    SAME_TEXT,
-    TRIM,
-    change_note,
-    type_column,
-)
+from vgd_kernel.features.tables.nodes._formats.column_readers import TRIM, type_column
+from vgd_kernel.features.tables.nodes._formats.column_reports import change_note
 from vgd_kernel.features.tables.nodes._formats.dates import UTC
 from vgd_kernel.features.tables.nodes._formats.delimited import (
     NOT_A_NUMBER,
@@ -39,18 +33,18 @@ from vgd_kernel.features.tables.nodes._formats.delimited import (
     note_empty_strings,
 )
 from vgd_kernel.features.tables.nodes._formats.files import read_file
+from vgd_kernel.features.tables.nodes._formats.merged_numbers import merge_warnings
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, Rule, quoted
-from vgd_kernel.features.tables.nodes._formats.reader import joined, warn_of_merged_numbers
+from vgd_kernel.features.tables.nodes._formats.reader import joined
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
     MEAN,
     TOTAL,
 )
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._table import is_code_name
-from vgd_kernel.features.tables.plan.delimited_warnings import (
+from vgd_kernel.features.tables.plan.cell_checks import (
     CellChecks,
     float_pattern,
-    merges_floats,
 )
 from vgd_kernel.features.tables.plan.escaped import scan_escaped, unescaped
 from vgd_kernel.features.tables.plan.files import SAMPLE_ROWS, File, NotScannedError, Scan
@@ -138,6 +132,8 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
     """
     if options.keeps_types:
         raise NotScannedError("Its cells are kept as they are.")
+    if options.na_values:
+        raise NotScannedError("It has missing value markers.")
     frames, parts, rows = list[pl.LazyFrame](), [], 0
     checksums, checks = dict[File, int](), dict[File, CellChecks]()
     for file in files:
@@ -153,11 +149,9 @@ def scan_delimited(files: Sequence[File], options: Options, scratch: Path, work:
         frames.append(frame)
         parts.append((excerpt, reading))
         rows += own_rows
-    warn_of_merged_numbers(
-        parts,
-        lambda x: (own.spellings(x) for own in checks.values()),
-        partial(merges_floats, list(checks.values())),
-        options,
+    readings = [reading for _, reading in parts]
+    readings[0].warnings += merge_warnings(
+        readings, lambda name: (each.spellings(name) for each in checks.values())
     )
     with files[0].path.open("rb") as first:
         lines = first.read(SAMPLE_BYTES).count(b"\n") - _header_lines(parts[0][1])
@@ -171,10 +165,9 @@ def _scan_file(
     ends = _ends(file.path)
     excerpt.path.write_bytes(ends)
     reading = read_file(excerpt, options)
-    pending = SAME_NUMBER, SAME_TEXT, MAY_BE_VERSIONS  # these depend on all rows; see below
-    reading.warnings = [x for x in reading.warnings if not any(text in x for text in pending)]
-    reading.notes = [text for text in reading.notes if "was trimmed" not in text]
     layout = _layout(reading)
+    if trimmed := [name for name, rule in reading.rules.items() if TRIM in rule.steps]:
+        reading.notes.remove(change_note("trimmed", trimmed))  # it is made again from all rows
     *header, body = ends.split(b"\n", layout.header_lines)
     if any(_has(line.removeprefix(b"\xef\xbb\xbf"), rf"\A{layout.row()}\z") for line in header):
         raise NotScannedError("a repeated header could not be distinguished from the data")
@@ -204,9 +197,7 @@ def _scan_file(
             note_empty_strings(whole, options, reading)
     if padded := [name for name in layout.cells if name in layout.padded]:
         reading.notes.append(change_note("trimmed", padded))
-        reading.warnings += [f"Column {quoted(x)} {SAME_TEXT}." for x in padded if checks.merges(x)]
-    reading.warnings += checks.warnings()
-    reading.styles, reading.zeros = checks.styles(), checks.zeros
+    reading.fractions = checks.fractions
     nullable = {"int64": "Int64", "bool": "boolean"}
     dtypes = {name: str(reading.frame[name].dtype) for name in layout.gaps}
     filled = {int(column.notna().argmax()) for _, column in reading.frame.items()}
@@ -350,7 +341,7 @@ def _check_rows(
         options.progress(f"checking {file.name}: {offset / size:.0%}")
         matches = partial(_has, pattern=rf"\A(?:{layout.row(checks.usual)}\n)*\z")
         is_usual = False
-        if rows and uses_shapes and not checks.has_exact_digits:
+        if rows and uses_shapes:
             shapes, line_count = distinct_shapes(block)
             uses_shapes = 2 * len(shapes) < len(block)
             is_usual = uses_shapes and regular_shapes.admit(shapes, matches)
@@ -369,7 +360,7 @@ def _check_rows(
             layout.padded |= {x.name for x in table if (x != x.str.strip_chars(" ")).any()}
             cells = table.lazy()
         expected_rows = _MARGIN * lines.stop * size / (offset + len(block))
-        checks.add(cells, lines, expected_rows)
+        checks.add(cells, line_count, expected_rows)
         is_sparse = len(layout.gaps) == len(layout.cells)
         if is_sparse and _has(block, rf'(?:\A|\n)["{layout.separator}]*\r?\n'):
             raise NotScannedError("there are empty rows")

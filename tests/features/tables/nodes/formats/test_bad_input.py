@@ -98,7 +98,6 @@ def test_a_text_among_numbers_is_named_and_kept() -> None:
         ('x,n\n"1,234",1\n7,2', 'decimal separator', {"decimal": "."}, 1234),
         ("x,n\n1E5,1\n12E3,2", '"1E5" could be a code', {"types": {"x": "number"}}, 1e5),
         ("x,n\n007,1\n12e3,2", '"12e3" could be a code', {"types": {"x": "number"}}, 7),
-        ("x,n\n1,1\n2,1\n3,1\n4a,1\n4b,1", 'values such as', {"types": {"x": "number"}}, 1),
     ],
 )  # fmt: skip
 def test_what_is_in_doubt_stays_text_until_it_is_chosen(
@@ -129,7 +128,7 @@ def test_what_is_in_doubt_stays_text_until_it_is_chosen(
         ("x,y\n2024-01-01T12:00+02:00,1", [pd.Timestamp("2024-01-01 10:00Z")], ""),
         ("x,y\n5 €,1\n$6,1", ["5 €", "$6"], "mixes units"),
         ("x,y\nShell,5\nBP,3\nTotal,4", ["Shell", "BP", "Total"], "may be a total"),
-        ("x,y\na,5\nSubtotal,5\nb,4", ["a", "Subtotal", "b"], "may be a total"),
+        ("x,y\na,5\nSubtotal,5\nb,4", ["a", "Subtotal", "b"], ""),
         ("x,y\na,1\n,2", ["a", None], ""),
         ("x,y\na,1\nb,2,c\nd,3\ne,4", ["a", "b", "d", "e"], "Row 3 has 3 cells instead of 2"),
         ("x,y,z\n1,2,3\n4,5,6\n7,8", [1, 4, 7], "Row 4 has 2 cells instead of 3"),
@@ -165,7 +164,6 @@ def test_what_was_guessed_can_be_set() -> None:
         "1": [3],
         "2": [4],
     }
-    assert "Excel serial dates" in read("date,n\n45306,1").warnings[0]
     assert cells(read("date,n\n45306,1", types={"date": "date"}), "date")[0].day == 15
     with pytest.raises(FlowError, match='no column "prize"'):
         read("price\n1\n", types={"prize": "text"})
@@ -190,7 +188,7 @@ def test_a_workbook_shows_its_errors_and_zeros() -> None:
         (b"007,1.5,2024-01-01,a", "id", "007", ""),
         (b"1,ask,2024-01-01,a", "price", "ask", 'Row 5002, column "price": "ask"'),
         (b"1,1.5,2024-02-30,a", "day", "2024-02-30", 'Row 5002, column "day"'),
-        (b"1,038.10,2024-01-01,a", "price", "038.10", "leading zero"),
+        (b"1,038.10,2024-01-01,a", "price", "038.10", ""),
         (b"1.5,1.5,2024-01-01,a", "id", 1.5, ""),
         (b"1,1.5,2024-01-01,K\xf6ln", "city", "Köln", ""),
         (b'1,1.5,2024-01-01,"a\nb"', "city", "a\nb", ""),
@@ -257,11 +255,11 @@ def test_a_year_of_two_digits_that_may_be_of_the_last_century_is_named() -> None
 
 
 def test_repeated_misfits_take_one_line() -> None:
-    rows = [f"{'n/a' if n % 5 == 0 else n},{'?' if n == 1 else n}" for n in range(40)]
+    rows = [f"{'#NUM!' if n % 5 == 0 else n},{'#REF!' if n == 1 else n}" for n in range(40)]
     assert read("\n".join(["price,count", *rows])).warnings == [
-        'the message: 9 cells were left empty: "n/a" in column "price" is not a number '
+        'the message: 9 cells were left empty: "#NUM!" in column "price" is not a number '
         "(rows 2, 7, 12, 17, 22 and 3 more of the file); "
-        '"?" in column "count" is not a number (row 3 of the file).'
+        '"#REF!" in column "count" is not a number (row 3 of the file).'
     ]
     short = "a,b,c\n" + "x,2,3\nx,2,3\nx,2,3\nx,2\n" * 3 + "x,2,3\n" * 9
     assert read(short).warnings == [

@@ -85,3 +85,12 @@ def test_a_header_that_comes_again_is_left_out_with_all_its_rows(
 def test_both_readers_agree(seed: int, monkeypatch: pytest.MonkeyPatch) -> None:
     fast, slow = both(some_file(seed), monkeypatch)
     assert fast == slow
+
+
+@pytest.mark.parametrize(
+    "last", ["10:00:00Z", "10:00:00+00:00", "10:00:00+02:00", "10:00:00", "xZ"]
+)
+def test_both_readers_agree_on_times_in_utc(last: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    rows = "1,2024-01-31T08:00:00.5Z\n" * ROWS
+    fast, slow = both(f"n,at\n{rows}2,2024-02-01T{last}\n".encode(), monkeypatch)
+    assert fast == slow

@@ -42,8 +42,8 @@ def through(frame: pd.DataFrame, path: Path) -> pd.DataFrame:
         ("(unknown),,", True, ""),
         ("Source Ltd,,", True, ""),
         ("# 8 screws,UK,666", True, ""),
-        ("Total Tools,,200", True, "may be a total"),
-        ("\nTotal Tools,UK,200", True, "may be a total"),
+        ("Total Tools,,200", True, ""),
+        ("\nTotal Tools,UK,200", True, ""),
         ("Total,,200", True, "may be a total"),
         ("All figures are given in thousands,,", True, "may be a note"),
         ("Total Tools,,620", False, "skipped as a total"),
@@ -56,8 +56,8 @@ def through(frame: pd.DataFrame, path: Path) -> pd.DataFrame:
         ("Total,,620\n\nConfidential,,", False, ""),
         (",,\nCork,,", False, "Skipped below"),
         (",,\nMaria de la Cruz,,", False, "Skipped below"),
-        (",,\nAcme,,", True, "Skipped as empty"),
-        (",,\n,,5", True, "Skipped as empty"),
+        (",,\nAcme,,", True, ""),
+        (",,\n,,5", True, ""),
     ],
 )
 def test_a_last_row_goes_quietly_only_when_certain(last: str, is_kept: bool, warning: str) -> None:
@@ -72,7 +72,7 @@ def test_codes_below_an_empty_row_are_data(before: int, after: int) -> None:
     rows = [*(f"S{n},{n}" for n in range(before)), ",", *(f"N{n}," for n in range(after))]
     reading = read("\n".join(["shop,units", *rows, ""]))
     assert len(reading.frame) == before + after
-    assert ["Skipped as empty" in text for text in reading.warnings] == [True]
+    assert ["Skipped as empty" in text for text in reading.notes] == [True]
 
 
 def test_the_type_day_gives_each_row_its_local_day() -> None:
@@ -100,9 +100,9 @@ def test_the_type_day_gives_each_row_its_local_day() -> None:
         ("x,n\n24/01/15,1\n24/01/15,3", {"x": pd.Timestamp("2015-01-24")}, "date order"),
         ("x;n\n11.2024;1\n10.2020;3", {"x": "11.2024"}, "could be a month"),
         ("x,n\n+48 601 000 000,1", {"x": "+48 601 000 000"}, ""),
-        ("x,n\n038.10,1\n038.1,2", {"x": "038.10"}, "leading zero"),
-        ("version,n\n1.10,1\n1.1,2", {"version": "1.10"}, "suggests codes"),
-        ("x,n\n1234567890123456789,1\n1.5,2", {"x": "1234567890123456789"}, "more digits"),
+        ("x,n\n038.10,1\n038.1,2", {"x": "038.10"}, ""),
+        ("version,n\n1.10,1\n1.1,2", {"version": "1.10"}, ""),
+        ("x,n\n1234567890123456789,1\n1.5,2", {"x": "1234567890123456789"}, ""),
         ("x,n\n12.3%,1", {"x": 0.123}, ""),
     ],
 )

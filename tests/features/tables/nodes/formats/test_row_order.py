@@ -19,11 +19,12 @@ def spread(some, others):
 
 
 @pytest.mark.parametrize("value", ["12", "3.5 EUR", "2024-01-31", "Mon, 5 Feb 2024 10:00 GMT"])
-@pytest.mark.parametrize(("count", "warnings"), [(1600, 1), (800, 0)])
-def test_the_majority_decides_on_the_warning_of_mixed_cells(value, count, warnings):
+@pytest.mark.parametrize(("count", "reports"), [(1600, 1), (800, 0)])
+def test_the_majority_decides_whether_mixed_cells_are_reported(value, count, reports):
     for cells in (spread(WORDS, [value] * count), spread([value] * count, WORDS)):
         reading = read(cells)
-        assert (reading.frame["x"].tolist(), len(reading.warnings)) == (cells, warnings)
+        lines = [line for line in reading.notes + reading.warnings if "read as text" in line]
+        assert (reading.frame["x"].tolist(), len(lines)) == (cells, reports)
 
 
 def test_every_long_number_is_checked():

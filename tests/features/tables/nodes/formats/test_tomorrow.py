@@ -45,7 +45,7 @@ def by_node(path: str = "day.csv") -> pd.DataFrame:
 @pytest.mark.parametrize(
     ("today", "tomorrow"),
     [
-        (TODAY, TODAY + "NA;;1.234,5\n;;\n Rom ;1234567890123456789;n/a\n"),
+        (TODAY, TODAY + "None;;1.234,5\n;;\n Rom ;1234567890123456789;n/a\n"),
         ("a,b\nx,1,\ny,2,\n", "a,b\nx,1.5,\ny,0.30000000000000004,\n"),
         (TODAY + "Total;;4\n", TODAY + "Rom;1;1,25\nTotal;;5,25\n"),
         ("t,n\n2024-01-01T00:30+01:00,1", "t,n\n2024-01-02T00:30+01:00,1"),
@@ -59,6 +59,7 @@ def test_it_gives_the_same_table(today: str, tomorrow: str) -> None:
     ("today", "tomorrow", "text"),
     [
         (TODAY, TODAY + "Rom;01067;1\n", "not a code"),
+        (TODAY, TODAY + "NA;NA;1\n", "missing value marker"),
         (TODAY, TODAY + "Rom;1;ask\n", "expected a number"),
         (TODAY, TODAY + "Total;;4\n", "may be a footer"),
         (TODAY, TODAY + "Rom;1;2;3\n", "Expected 3 fields"),

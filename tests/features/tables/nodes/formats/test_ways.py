@@ -126,9 +126,7 @@ WRITTEN = ("csv", "tsv", "csv.gz", "xlsx", "parquet", "feather", "json", "jsonl"
 
 def same(path: Path, name: str, options: Options = Options()) -> None:  # noqa: B008
     reading = read_table(str(path), options)
-    doubts = {"empty rows": "Skipped as empty", "decimal commas among commas": "a decimal comma"}
-    doubts["padded title"] = doubts["empty rows"]  # its last row
-    assert [doubts.get(name, "none") in x for x in reading.warnings] == [True] * (name in doubts)
+    assert reading.warnings == []
     assert_frame_equal(reading.frame, TABLE)
     if name in WITHOUT_CODE:
         with pytest.raises(TableError):

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import Any
 
 import pyarrow as pa
+import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.script_writing import duration_text
 
@@ -143,6 +144,14 @@ def text_of(cell: Any) -> str:
     if isinstance(cell, float) and cell.is_integer() and abs(cell) < 1e16:
         return str(int(cell))
     return "" if cell is None else str(cell).removesuffix(" 00:00:00")
+
+
+def all_texts(column: Column) -> Any:
+    """Return a column's cells as strings, including the typed values."""
+    if column.values is None:
+        return column.texts
+    own = pa.array([text_of(value) or None for value in column.values.to_pylist()], TEXT)
+    return pa.chunked_array([own]) if column.texts is None else pc.coalesce(column.texts, own)
 
 
 def unique_names(names: Sequence[str]) -> list[str]:

@@ -12,10 +12,11 @@ import pandas as pd
 from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_reading
 from vgd_kernel.features.tables.nodes._formats.cells import text_of
-from vgd_kernel.features.tables.nodes._formats.columns import NARROW, TRIM
+from vgd_kernel.features.tables.nodes._formats.column_readers import NARROW, TRIM
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError, listed
 from vgd_kernel.features.tables.nodes._formats.reader import Part, joined, read_parts
 from vgd_kernel.features.tables.nodes._formats.script_reading import (
+    TEXT_MARKERS,
     has_only_values,
     may_be_footer,
     row_shape,
@@ -176,7 +177,7 @@ def _grid_lines(
     format, outline = reading.guesses["format"], reading.outline
     arguments = {key: value for key, value in arguments.items() if key not in _LAYOUT}
     arguments |= {"skiprows": outline.start} if outline.start else {}
-    arguments |= {"header": None, "keep_default_na": False, "na_values": [""]}
+    arguments |= {"header": None, "keep_default_na": False, "na_values": ["", *options.na_values]}
     if format == "csv":
         arguments |= {"dtype": "str", "names": range(outline.width)}
     else:
@@ -239,7 +240,8 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     code += '.str.normalize("NFKC")' * (NARROW in rule.steps)
     arguments: dict[str, Any] = {"is_set": bool(options.types.get(name))}
     if rule.kind == "text":
-        arguments["is_set"] |= has_only_values(column)
+        arguments["is_set"] |= has_only_values(column) or bool(column.isin(TEXT_MARKERS).any())
+        arguments["missing"] = rule.blanks
         is_exact = options.keeps_types or reading.guesses["format"] not in ("csv", "excel")
         arguments["is_exact"] = is_exact and not rule.has_own_values
     elif rule.kind == "number":

@@ -156,6 +156,16 @@ def _plain_dates(texts: Any, *, is_forced: bool) -> tuple[Any, Rule] | None:
     return None
 
 
+def plain_utc_times(texts: Any, kind: Any) -> Any:
+    """Fast path: parse ISO times that all end in the same name for UTC; otherwise return None."""
+    texts = texts.cast(pa.large_string(), safe=False)
+    for suffix in ("Z", "+00:00", "+00", "+0000"):
+        if pc.all(pc.ends_with(texts, suffix), min_count=0).as_py():
+            with contextlib.suppress(pa.ArrowInvalid):
+                return texts.cast(kind)
+    return None
+
+
 def _choose(cells: pd.Series[Any], tries: dict[Any, pd.Series[Any]], formats: str) -> Any:
     """Return the order that parses the most cells, or "" if tied orders disagree."""
     best = max(tries, key=lambda order: tries[order].count())

@@ -19,13 +19,14 @@ import pyarrow.compute as pc
 from pyarrow import csv
 
 from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Cells, Column, column_of
-from vgd_kernel.features.tables.nodes._formats.columns import holds, type_column
+from vgd_kernel.features.tables.nodes._formats.column_readers import TypedColumn, type_column
+from vgd_kernel.features.tables.nodes._formats.dates import plain_utc_times
 from vgd_kernel.features.tables.nodes._formats.encodings import (
     decoded,
     encoding_of,
     report_encoding,
 )
-from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe, warn_of_empty_rows
+from vgd_kernel.features.tables.nodes._formats.grid import cells_of, describe, report_empty_rows
 from vgd_kernel.features.tables.nodes._formats.layout import (
     END_ROWS,
     Header,
@@ -35,12 +36,14 @@ from vgd_kernel.features.tables.nodes._formats.layout import (
     find_header,
     is_value,
 )
+from vgd_kernel.features.tables.nodes._formats.merged_numbers import (
+    are_decimal_places,
+    fractions_of,
+)
 from vgd_kernel.features.tables.nodes._formats.numbers import (
     count,
-    float_endings,
     plain_fractions,
     plain_integers,
-    spelling_styles,
 )
 from vgd_kernel.features.tables.nodes._formats.options import (
     KEEP_TYPES,
@@ -56,6 +59,7 @@ from vgd_kernel.features.tables.nodes._formats.separators import (
     first_rows,
     split,
 )
+from vgd_kernel.features.tables.nodes._formats.string_bytes import holds
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_held
 from vgd_kernel.features.tables.nodes._table import is_code_name
 
@@ -80,7 +84,11 @@ _DIGITS = pa.large_binary()
 _MAX_THREADS = 8
 _MAX_REPEAT = 1000  # in Arrow's regular expressions
 _CONTROLS = re.compile(r"[\0\x02-\x08\x0e-\x19\x1c-\x1d]")
-_ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S(\.%f)?)?)?")
+_ISO = re.compile(r"%Y-%m-%d([T ]%H:%M(:%S(\.%f)?)?(%z)?)?")
+
+
+class _UnusualCellError(Exception):
+    """A cell needs more than the plain conversion that suited its column's first rows."""
 
 
 def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
@@ -152,11 +160,21 @@ def note_empty_strings(file: Any, options: Options, reading: Reading) -> None:
     size = min(file.size(), SAMPLE_BYTES) if reading.is_cut else file.size()
     spans = _chunk_ranges(file, file.read_at(min(size, SAMPLE_BYTES), 0).find(b"\n") + 1, size)
     chunks = (file.read_at(end - start, start) for start, end in spans if options.is_quoted)
-    if _EMPTY_STRINGS not in reading.notes and any(b'"' in x and cell.search(x) for x in chunks):
+    if _EMPTY_STRINGS not in reading.notes and any(
+        map(cell.search, filter(_has_two_quotes, chunks))
+    ):
         if options.keeps_types:
             reading.irregularity = "it has empty strings"
         else:
             reading.notes.insert(0, _EMPTY_STRINGS)
+
+
+def _has_two_quotes(data: bytes) -> bool:
+    """Return whether a quote follows a quote, several times faster than a pattern does."""
+    if b'"' not in data:
+        return False
+    is_quote = np.frombuffer(data, np.uint8) == ord('"')
+    return bool((is_quote[1:] & is_quote[:-1]).any())
 
 
 def _keep_empty_strings(cells: Cells, text: str, dialect: Dialect, lines: Sequence[int]) -> None:
@@ -262,11 +280,10 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     limit = (options.most_rows or size) * len(head) // len(head.splitlines())
     if end - start > limit:
         rest = file.read_at(min(SAMPLE_BYTES, end - start - limit), start + limit)
-        end, is_in_doubt, reading.is_cut = (
-            start + limit + len(rest.splitlines(True)[0]),
-            False,
-            True,
-        )
+        end = start + limit + len(rest.splitlines(True)[0])
+        is_in_doubt, reading.is_cut = False, True
+        if encoding.startswith("utf-8"):
+            reading.bytes_read = end
     names = column_names(header, reading)
     arrays = _parse(file, (start, end), dialect, names, body, options, reading)
     columns = [
@@ -276,7 +293,8 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     if not _is_regular(columns, rows[header.start : header.end], body):
         return None
     describe(header, names, [*rows, *last], footer, reading)
-    note_empty_strings(file, options, reading)
+    if options.keeps_types or any(array.null_count for array in arrays):
+        note_empty_strings(file, options, reading)
     cells = Cells(columns, range(header.end + 1, header.end + 1 + len(arrays[0])))
     if is_in_doubt:
         cells.total = (header.end + 1 + len(arrays[0]), last[len(last) - footer])
@@ -289,9 +307,8 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
             return None
         pairs = zip(empty, texts, strict=True)
         records = [number for number, text in pairs if text.strip(b'"\r\n') or not names[1:]]
-        warn_of_empty_rows(
-            [n for n in records if names[1:] or n < cells.rows[-1]], options, reading
-        )
+        inner = [number for number in records if names[1:] or number < cells.rows[-1]]
+        report_empty_rows(inner, len(names), options, reading)
     return cells
 
 
@@ -321,7 +338,7 @@ def _parse(
         typed = type_column(column_of(name, cells), options)
         marks = {rule.decimal for rule in (*rules.values(), typed.rule)} - {""}
         may_be_code = typed.rule.decimal and is_code_name(name)
-        is_plain = _is_plain(typed.rule) and not is_held(typed.values.type)
+        is_plain = _is_plain(typed) and not options.na_values  # markers are found in strings
         if is_plain and len(marks) < 2 and not may_be_code:
             rules[name], types[name] = typed.rule, typed.values.type
     decimal = next((rule.decimal for rule in rules.values() if rule.decimal), ".")
@@ -334,15 +351,11 @@ def _parse(
         newlines_in_values=has_lines,  # Arrow reads a later one correctly or raises
         ignore_empty_lines=False,  # so that rows keep their numbers
     )
+    as_text = dict.fromkeys(names, TEXT)
     try:
-        columns = _columns(
-            file, spans, dict.fromkeys(names, TEXT) | types, parsing, decimal, options, reading
-        )
-    except pa.ArrowInvalid as error:
-        if "conversion error to" not in str(error) or "UTF8" in str(error):
-            raise
-        # a cell that the sample did not show
-        return _columns(file, spans, dict.fromkeys(names, TEXT), parsing, decimal, options, reading)
+        columns = _columns(file, spans, as_text | types, parsing, decimal, options, reading)
+    except _UnusualCellError:
+        return _columns(file, spans, as_text, parsing, decimal, options, reading)
     reading.rules |= rules
     return columns
 
@@ -369,12 +382,16 @@ def _columns(
     """Read the columns in given types; numbers are read as strings to detect leading zeros.
 
     Raises:
-        ArrowInvalid: A cell has the wrong type, or a row has the wrong width.
+        _UnusualCellError: A cell has another type.
+        ArrowInvalid: A row has the wrong width, or is not UTF-8.
     """
     readers: dict[Any, Callable[[Any], Any]] = {
         pa.int64(): plain_integers,
         pa.float64(): partial(plain_fractions, decimal=decimal),
     }
+    for kind in types.values():
+        if getattr(kind, "tz", None):  # Arrow would convert other offsets without notice
+            readers[kind] = partial(plain_utc_times, kind=kind)
     converting = csv.ConvertOptions(
         column_types={name: _DIGITS if kind in readers else kind for name, kind in types.items()},
         null_values=[""],
@@ -383,41 +400,49 @@ def _columns(
     )
     naming = csv.ReadOptions(column_names=[*types], use_threads=len(spans) == 1)
 
-    styles: dict[str, list[Any]] = {name: [] for name in types if types[name] == pa.float64()}
-    endings: dict[str, list[Any]] = {name: [] for name in styles}
+    floats = [name for name, kind in types.items() if kind == pa.float64() and decimal == "."]
+    fractions = {name: set[str]() for name in floats if options.infers(name)}
+
+    def convert(name: str, cells: Any) -> Any:
+        values = readers[types[name]](cells) if types[name] in readers else cells
+        if values is None or _has_early_year(values):
+            raise _UnusualCellError
+        if name in fractions and not are_decimal_places(fractions[name]):
+            fractions[name].update(fractions_of(cells))
+        return values
 
     def read(span: tuple[int, int]) -> list[Any]:
-        table = csv.read_csv(
-            file.get_stream(span[0], span[1] - span[0]), naming, parsing, converting
-        )
-        columns = [readers[types[n]](table[n]) if types[n] in readers else table[n] for n in types]
-        if any(column is None for column in columns):
-            raise pa.ArrowInvalid("conversion error to a plain number")
-        for name, values in zip(types, columns, strict=True):
-            first = pc.min(values) if pa.types.is_timestamp(values.type) else None
-            if first is not None and first.is_valid and pc.year(first).as_py() < 1000:
-                raise pa.ArrowInvalid("conversion error to a date, whose year may be mistyped")
-            if name in styles and (own := spelling_styles(table[name], decimal)) is not None:
-                styles[name].append(own)
-                endings[name].append(float_endings(table[name], values))
-        return columns
+        start, end = span
+        try:
+            table = csv.read_csv(file.get_stream(start, end - start), naming, parsing, converting)
+        except pa.ArrowInvalid as error:
+            if "conversion error to timestamp" in str(error):  # Arrow has one class for all
+                raise _UnusualCellError from None
+            raise
+        return [convert(name, table[name]) for name in types]
 
     with ThreadPoolExecutor(min(pa.cpu_count(), _MAX_THREADS)) as threads:
         pieces = list(threads.map(read, spans))  # an error cancels those that wait
-    reading.styles = {name: set.intersection(*seen) for name, seen in styles.items() if seen}
-    if not all(reading.styles.values()):
-        raise pa.ArrowInvalid(
-            "conversion error to numbers, of which two may be spelled differently"
-        )
-    reading.endings = {name: own for name, own in endings.items() if not options.types.get(name)}
+    reading.fractions = fractions
     return [
         pa.chunked_array([chunk for piece in pieces for chunk in piece[at].chunks], kind)
         for at, kind in enumerate(types.values())
     ]
 
 
-def _is_plain(rule: Rule) -> bool:
+def _has_early_year(values: Any) -> bool:
+    """Return whether timestamps have a year before 1000, which the reader takes for a typo."""
+    if not pa.types.is_timestamp(values.type):
+        return False
+    first = pc.min(values)
+    return bool(first.is_valid and pc.year(first).as_py() < 1000)
+
+
+def _is_plain(typed: TypedColumn) -> bool:
     """Return whether Arrow either parses such cells as we do or raises."""
+    rule, kind = typed.rule, typed.values.type
+    if is_held(kind) or getattr(kind, "tz", None) not in (None, "UTC"):
+        return False
     blanks = set(rule.blanks).difference(NOT_A_NUMBER if rule.decimal else ())
     if rule.steps or blanks or rule.thousands or rule.is_mixed or rule.caveat:
         return False

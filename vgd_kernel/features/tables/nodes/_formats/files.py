@@ -1,18 +1,15 @@
 """Reads one file as a table: detects its format, and calls the reader for that format.
 
-It also reads Parquet and Feather, repairing time types that Arrow misreads, applies configured
-column types, and checks for total and subtotal rows.
+It also reads Parquet and Feather, repairing time types that Arrow misreads, and applies
+configured column types.
 """
 
 from __future__ import annotations
 
 import base64
-import datetime
-import math
 import re
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
-from itertools import islice
 from typing import Any
 
 import numpy as np
@@ -20,16 +17,13 @@ import pandas as pd
 import pyarrow as pa
 import pyarrow.compute as pc
 
-from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of, text_of
+from vgd_kernel.features.tables.nodes._formats.cells import Cells, column_of
+from vgd_kernel.features.tables.nodes._formats.column_readers import TypedColumn
 from vgd_kernel.features.tables.nodes._formats.columns import (
-    TypedColumn,
     to_series,
-    type_column,
     type_columns,
 )
 from vgd_kernel.features.tables.nodes._formats.delimited import read_delimited
-from vgd_kernel.features.tables.nodes._formats.layout import filled, is_plain_label
-from vgd_kernel.features.tables.nodes._formats.numbers import count, matches
 from vgd_kernel.features.tables.nodes._formats.options import (
     KEEP_TYPES,
     Format,
@@ -40,14 +34,12 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.records import read_database, read_json
-from vgd_kernel.features.tables.nodes._formats.script_reading import MEAN, TOTAL, TOTAL_WORD
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, Source, suffix_of
+from vgd_kernel.features.tables.nodes._formats.totals import confirm_total, kept_total_warnings
 from vgd_kernel.features.tables.nodes._formats.workbooks import read_workbook
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     PLAIN_TYPES,
     from_arrow,
-    note_columns,
-    note_zeros,
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import as_strings
 from vgd_kernel.system.live_files import SQLITE_HEADER, first_bytes
@@ -70,15 +62,7 @@ _READERS = {
     "csv": read_delimited, "excel": read_workbook, "json": read_json, "jsonl": read_json,
     "sqlite": read_database,
 }  # fmt: skip
-_DURATION = pa.duration("us")
 _LARGE_ROWS = 200_000
-_FEW_ROWS = 5
-_STATISTIC = r"(?i)^\W*(?:min|max|count|median|std|average|mean|number|anzahl)"
-MAY_BE_TOTAL = (
-    rf"{TOTAL}|^.{{1,40}} {TOTAL_WORD} ?:?$|^(?:amount|balance) due:?$|^\w+(?:summe|betrag):?$"
-)
-"""Also matches labels that only get a warning, such as Excel's subtotal "North Total"."""
-
 _SMALL_BYTES = 2**20
 
 
@@ -93,48 +77,35 @@ def read_file(source: Source, options: Options) -> Reading:
     options = replace(options, format=format, sheet=source.sheet or options.sheet)
     reading = Reading(guesses={"format": format}, files=[source.name])
     if format in ("parquet", "feather"):
+        if options.na_values:
+            raise TableError(
+                f'a {format.title()} file stores which cells are empty. Clear "Missing value '
+                'markers", and empty other cells with "clean table".',
+                field="naValues",
+            )
         reading.frame = _read_arrow(source, format, options, reading)
         return reading
     cells = _READERS[format](source.path, options, reading)
     typed = type_columns(cells, options, reading)
-    if cells.total is not None:
-        number, row = cells.total
-        label = text_of(row[filled(row)[0]]).strip()
-        verdicts, is_plain = _adds_up(cells, typed, label, options), is_plain_label(label)
-        is_exact = {*verdicts.values()} == {True}
-        if any(verdicts.values()) if is_plain else is_exact and len(cells.rows) > 1:
-            summary = "mean" if re.match(MEAN, label) else "sum"
-            reading.outline.totals = {name: summary for name in verdicts if verdicts[name]}
-            # without a label, few rows or small numbers may add up by chance
-            is_beyond_chance = len(cells.rows) >= 10 and re.fullmatch(r"\W*(\d\W*){5,}", label)
-            labels = (each.values for each in typed.values() if each.rule.kind == "text")
-            is_statistic = summary == "mean" or len(cells.rows) < 2
-            is_statistic |= any(count(matches(each, _STATISTIC)) for each in islice(labels, 1))
-            is_doubtful = is_statistic or (len(verdicts) == 1 and _looks_like_data(cells, typed))
-            if is_exact and ((is_plain and not is_doubtful) or is_beyond_chance):
-                reading.notes.append(f"Row {number} is a total and was skipped.")
-            else:
-                odd = [name for name in verdicts if not verdicts[name]]
-                reading.warnings.append(
-                    f"Row {number} ({quoted(label)}) was skipped as a total"
-                    f"{f', but does not add up in {listed(odd)}' * bool(odd)}. Set "
-                    '"Footer rows" to confirm or change this.'
-                )
-        else:
-            footer_rows = int(reading.guesses["footerRows"]) - 1
-            skipped = [text for text in reading.warnings if text.startswith("Skipped below")]
-            reading = read_file(
-                source, replace(options, footer_rows=footer_rows, is_footer_guessed=True)
-            )
-            reading.warnings += skipped
-            if format in ("csv", "excel") and not footer_rows:
-                _warn_of_subtotals(cells, typed, reading)
-            if re.match(TOTAL, label) or is_plain:
-                reading.warnings.append(subtotal_warning(number, label))
-            return reading
-    if format in ("csv", "excel") and options.footer_rows != 0:
-        _warn_of_subtotals(cells, typed, reading)
-    reading.lines = cells.rows if format in ("csv", "excel") else ()
+    if cells.total is not None and not confirm_total(cells, typed, options, reading):
+        # The withheld row is data and may change the types, so the file is read again with it.
+        footer_rows = int(reading.guesses["footerRows"]) - 1
+        whole = read_file(source, replace(options, footer_rows=footer_rows, is_footer_guessed=True))
+        whole.warnings += [*reading.footer_warnings, *kept_total_warnings(cells, typed)]
+        return whole
+    if format in ("csv", "excel"):
+        reading.lines = cells.rows
+        if cells.total is None and options.footer_rows is None:
+            reading.warnings += kept_total_warnings(cells, typed)
+    reading.frame = _to_frame(cells, typed, options, reading)
+    return reading
+
+
+def _to_frame(
+    cells: Cells, typed: dict[str, TypedColumn], options: Options, reading: Reading
+) -> pd.DataFrame:
+    """Move the typed columns into a DataFrame, except for empty ones without a name."""
+    format = options.format
     cells.columns.clear()  # each column's memory is free as soon as pandas has it
     series, is_declared = {}, options.keeps_types and format == "sqlite"
     used = [
@@ -160,10 +131,7 @@ def read_file(source: Source, options: Options) -> Reading:
         if len(cells.rows) > _LARGE_ROWS:
             del values
             pa.default_memory_pool().release_unused()
-    reading.frame = note_zeros(pd.DataFrame(series, copy=False), reading.zeros)
-    guessed = ((name, rule) for name, rule in reading.rules.items() if name not in options.types)
-    note_columns(reading.frame, "notation", {x: rule.unit for x, rule in guessed if rule.respells})
-    return reading
+    return pd.DataFrame(series, copy=False)
 
 
 def format_of(source: Source, options: Options) -> Format:
@@ -334,77 +302,3 @@ def _read_parquet(source: Source, unit: str) -> Any:
         if len(set(table.column_names)) == table.num_columns:  # a dataset refuses repeated names
             return table
     return parquet.read_table(path, partitioning=None, coerce_int96_timestamp_unit=unit)
-
-
-def _adds_up(
-    cells: Cells, typed: dict[str, TypedColumn], label: str, options: Options
-) -> dict[str, bool]:
-    """Return, per column, whether the withheld row equals the column's sum or mean."""
-    assert cells.total is not None, "only then there is a question"
-    is_mean = bool(re.match(MEAN, label))
-    tolerance = 1e-3 if is_plain_label(label) else 1e-6  # the rows may be rounded
-    verdicts = {}
-    for cell, source in zip(cells.total[1], cells.columns, strict=False):
-        column = typed[source.name]
-        if column.expected or column.remark:  # a spreadsheet's sum passes over texts
-            column = type_column(source, replace(options, types={source.name: "number"}))
-        decimal = column.rule.decimal or options.decimal or cells.decimal
-        number, values = _number(cell, replace(options, decimal=decimal)), column.values
-        if isinstance(number, datetime.timedelta) and getattr(values, "type", None) == _DURATION:
-            number, values = number.total_seconds() * 1e6, values.cast(pa.int64())
-        is_numeric = str(getattr(values, "type", "")).startswith(("int64", "double", "decimal"))
-        if is_numeric and isinstance(number, int | float):
-            figure = (pc.mean if is_mean else pc.sum)(values.cast(pa.float64(), safe=False))
-            verdicts[source.name] = math.isclose(
-                figure.as_py() or 0, number, rel_tol=tolerance, abs_tol=0.05 if is_mean else 1e-9
-            )
-    return verdicts
-
-
-def _looks_like_data(cells: Cells, typed: dict[str, TypedColumn]) -> bool:
-    """Return whether the withheld row of a short table is full, with a label like those above."""
-    assert cells.total is not None, "only then there is a question"
-    row, first = cells.total[1], typed[cells.columns[0].name]
-    if len(cells.rows) >= _FEW_ROWS or len(filled(row)) < len(typed) or first.rule.kind != "text":
-        return False
-    label = text_of(row[0]).strip()
-    others = (str(cell) for cell in first.values.drop_null().to_pylist())
-    cases = {(cell[:1].isupper(), cell.isupper()) for cell in others}
-    return label.isalpha() and (label[0].isupper(), label.isupper()) in cases
-
-
-def _number(cell: Any, options: Options) -> Any:
-    values = type_column(column_of("", [cell]), replace(options, types={})).values
-    return None if isinstance(values, list) else values[0].as_py()
-
-
-def _warn_of_subtotals(cells: Cells, typed: dict[str, TypedColumn], reading: Reading) -> None:
-    texts = [each.values for each in typed.values() if each.rule.kind == "text"]
-    if len(texts) == len(typed) and not any(count(matches(x, r"^\d+:\d\d")) for x in texts):
-        return
-    for column in texts[:2]:
-        if count(matches(pc.unique(column), MAY_BE_TOTAL)):
-            at = pc.index(matches(column, MAY_BE_TOTAL), True).as_py()
-            reading.warnings.append(subtotal_warning(cells.rows[at], column[at].as_py()))
-            return
-    for name, each in typed.items() if texts and cells.total is None else ():
-        if each.rule.kind == "number" and _ends_with_sum(each.values):
-            reading.warnings.append(subtotal_warning(cells.rows[-1], texts[0][-1].as_py() or name))
-            return
-
-
-def _ends_with_sum(values: Any) -> bool:
-    """Return whether the last number is the sum of the others, with too many digits for chance."""
-    last = float(values[-1].as_py() or 0) if len(values) > 3 else 0
-    if len(f"{last:.12g}".replace(".", "").strip("-0")) < 3:
-        return False
-    others = values[:-1].cast(pa.float64(), safe=False)
-    return math.isclose(pc.sum(others).as_py() or 0, last) and count(pc.not_equal(others, 0)) > 2
-
-
-def subtotal_warning(number: int, label: str) -> str:
-    """Return the warning about a row that may be a total."""
-    return (
-        f"Row {number} ({quoted(label)}) may be a total or subtotal but was read as data, so sums "
-        'may count values twice. Exclude it with "Footer rows" or a filter. There may be more.'
-    )

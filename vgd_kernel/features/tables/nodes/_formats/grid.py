@@ -53,7 +53,7 @@ def cells_of(
     if records := set(empty if options.keeps_types else ()):
         reading.irregularity = "it has empty rows"
     else:
-        warn_of_empty_rows(empty, options, reading)
+        report_empty_rows(empty, width, options, reading)
     repeated = list(map(list, rows[header.start : header.end])) if width > 1 else []
     for number, row in zip(lines[header.end : end], body, strict=False):
         if number in records:
@@ -128,14 +128,17 @@ def _empty_records(rows: Sequence[Row], header: Header, options: Options) -> lis
     ]
 
 
-def warn_of_empty_rows(numbers: list[int], options: Options, reading: Reading) -> None:
-    """Report that rows were skipped which may be data."""
-    if numbers and (options.footer_rows is None or options.is_footer_guessed):
-        reading.warnings.append(
-            f"Skipped as empty: {row_numbers(numbers[:_NAMED_ROWS], len(numbers))}. Turn on "
-            f'{KEEP_TYPES} to keep empty rows. To confirm this instead, set "Footer rows" to the '
-            "number of rows below the table, usually 0."
-        )
+def report_empty_rows(numbers: list[int], width: int, options: Options, reading: Reading) -> None:
+    """Note the empty rows that were skipped; in a single column, they may be missing values."""
+    is_confirmed = options.footer_rows is not None and not options.is_footer_guessed
+    if not numbers or is_confirmed:
+        return
+    rows = row_numbers(numbers[:_NAMED_ROWS], len(numbers))
+    text = f"Skipped as empty: {rows}. Turn on {KEEP_TYPES} to keep empty rows."
+    if width > 1:
+        reading.notes.append(text)
+    else:
+        reading.warnings.append(f'{text} To confirm this instead, set "Footer rows" to 0.')
 
 
 def describe(

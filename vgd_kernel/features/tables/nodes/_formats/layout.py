@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from vgd_kernel.features.tables.nodes._formats.cells import text_of, unique_names, with_late_times
-from vgd_kernel.features.tables.nodes._formats.columns import UNGUARD
+from vgd_kernel.features.tables.nodes._formats.column_readers import UNGUARD
 from vgd_kernel.features.tables.nodes._formats.dates import looks_like_date
 from vgd_kernel.features.tables.nodes._formats.numbers import looks_like_number
 from vgd_kernel.features.tables.nodes._formats.options import Options, Reading, TableError, quoted
@@ -141,28 +141,30 @@ def _report_guess(rows: Sequence[Row], start: int, end: int, reading: Reading) -
     numbers = [cell for cell in cells if looks_like_number(cell) and not looks_like_date(cell)]
     is_full = end - start > 1 and len(set(cells)) == len(row) and 0 in filled(rows[start])
     body = [each for each in rows[end:] if each != row]
-    is_repeated = not value_columns(body[:20]) and any(
-        each[at] == row[at] for each in body for at in filled(row) if at < len(each)
+    values = value_columns(body[:20])
+    is_repeated = not values and any(
+        each[at] == row[at] for at in filled(row) for each in body if at < len(each)
     )
-    is_doubtful = is_full or is_repeated or (end - start == 1 and _resembles_data(row, body))
+    is_doubtful = (
+        is_full or is_repeated or (end - start == 1 and _resembles_data(row, body, values))
+    )
     if is_doubtful or not all(re.fullmatch(r"(19|20)\d\d", cell) for cell in numbers):
         reading.warnings.append(
             f"Row {end} ({rows_summary([row])}) was read as column names, but it may be data. Set "
             '"Header row" to confirm or change this.'
         )
-    elif body and not value_columns(body[:20]).intersection(filled(row)):
+    elif body and not values.intersection(filled(row)):
         reading.notes.append(
             f'Row {end} was read as column names. If it is data, set "Header row" to 0.'
         )
 
 
-def _resembles_data(row: Row, body: Sequence[Row]) -> bool:
+def _resembles_data(row: Row, body: Sequence[Row], values: set[int]) -> bool:
     """Return whether a header names no column of values, or has a code like those below it."""
 
     def shape(cell: Any) -> str:
         return re.sub(r"^\S+@\S+$|\d+", "0", text_of(cell).strip())
 
-    values = value_columns(body[:20])
     named = {at for at in filled(row) if text_of(row[at]).strip().lower() not in _NO_VALUE}
     index = {0}.difference(filled(row))  # pandas writes it without a name
     if values - index and values.isdisjoint(named):
@@ -355,7 +357,8 @@ def column_names(header: Header, reading: Reading) -> list[str]:
     names = unique_names(header.names)
     for old, new in zip(header.names, names, strict=True):
         if old and old != new:
-            reading.notes.append(f"Duplicate column {quoted(old)} was renamed to {quoted(new)}.")
+            # The new name differs only at its end, so it is not shortened.
+            reading.notes.append(f'Duplicate column {quoted(old)} was renamed to "{new}".')
     return names
 
 
@@ -404,10 +407,11 @@ def find_footer(
     if certain := [row for row, each in footer if each == "note"]:
         reading.notes.append(f"Skipped below the table: {rows_summary(certain)}.")
     if likely := [row for row, each in footer if each == "maybe note"]:
-        reading.warnings.append(
+        reading.footer_warnings.append(
             f'Skipped below the table: {rows_summary(likely)}. Set "Footer rows" to confirm or '
             "change this."
         )
+        reading.warnings += reading.footer_warnings
     return len(last) - end, verdict == "maybe total"
 
 

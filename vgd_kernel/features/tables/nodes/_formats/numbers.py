@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
 from decimal import Decimal
 from functools import partial
 from typing import Any
@@ -14,6 +13,7 @@ import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._formats.options import Rule, quoted
 from vgd_kernel.features.tables.nodes._formats.script_reading import MONTH
+from vgd_kernel.features.tables.nodes._formats.string_bytes import raw_chunks
 from vgd_kernel.features.tables.nodes._helpers.notation import (
     BARE_STEPS,
     GROUPING,
@@ -31,7 +31,7 @@ _CODE = r"^-?0\d+$|^\+\d{8,}$"
 
 SIGNED = r"^\s*\+\d+\s*$"
 _PHONE = rf"^\+(?:\d[{SPACES}]?){{8,}}$"
-_SET_TYPE = "Set the column type to text or number"
+_SET_TYPE = "Set the column type to override this"
 _LARGE = 1e13
 """From here on, a float may not hold the cents."""
 
@@ -43,7 +43,11 @@ _BARE_EXPONENT = r"^\d+[eE]\d+$"
 
 
 class NotNumbersError(Exception):
-    """A column of digits must stay text; the message, if any, says why."""
+    """A column of digits stays text until the user decides; the message says why."""
+
+
+class CodesError(NotNumbersError):
+    """A column of digits is text, because numbers would change it; the message may be empty."""
 
 
 def looks_like_number(text: str) -> bool:
@@ -83,63 +87,17 @@ def plain_fractions(texts: Any, decimal: str) -> Any:
     return None if has_prefix(texts, r"^0\d") or rounded_cell(texts, values) else values
 
 
-def spelling_styles(texts: Any, decimal: str) -> set[int | str] | None:
-    """Return the formatting styles that all these decimal strings share; None if there are none.
-
-    Within one style, different strings are different decimals. A style is a fixed number of places,
-    "short" (no trailing zero), or "pointed" (none except in ``.0``, which integers must have).
-    """
-    if not len(texts := texts.drop_null()):
-        return None
-    if has_prefix(texts, SIGNED):
-        return set()
-    marks = pc.find_substring(texts, decimal).to_numpy()
-    places = np.where(marks < 0, 0, pc.binary_length(texts).to_numpy() - marks)
-    padded = places[np.array(pc.ends_with(texts, "0")) & (places > 0)]
-    styles: set[int | str] = {int(places[0])} if places.min() == places.max() else set()
-    if not len(padded):
-        styles.add("short")
-    if not (padded > 2).any() and not count(matches(texts.filter(places == 0), "^[^eEnN]*$")):
-        styles.add("pointed")
-    return styles
-
-
-def float_endings(texts: Any, values: Any) -> tuple[Any, Any]:
-    """Return floats, and the last 8 bytes of each cell that may have over 15 digits (else 0)."""
-    endings = np.zeros(len(texts), np.uint64)
-    if (pc.max(pc.binary_length(texts)).as_py() or 0) > 16:
-        cells = pc.ascii_rtrim(texts.cast(pa.large_string(), safe=False), "0").combine_chunks()
-        _, offsets, data = cells.buffers()
-        ends = np.frombuffer(offsets, np.int64, len(cells) + 1)
-        is_long = np.diff(ends) > 16
-        words = np.ndarray(max(len(data) - 7, 0), np.uint64, data, strides=(1,))
-        endings[is_long] = words[ends[1:][is_long] - 8]
-    return values, endings
-
-
-def has_merged_floats(chunks: Sequence[tuple[Any, Any]]) -> bool:
-    """Return whether equal floats have different `float_endings`; faster than hashing strings."""
-    if not any(endings.any() for _, endings in chunks):
-        return False
-    bits = np.concatenate([values.to_numpy() for values, _ in chunks]).view(np.uint64)
-    if (steps := np.count_nonzero(np.diff(np.sort(bits)))) == len(bits) - 1:
-        return False
-    bits *= np.uint64(0x9E3779B97F4A7C15)  # spreads them, so that the sums stay distinct
-    bits += np.concatenate([endings for _, endings in chunks])
-    return bool(np.count_nonzero(np.diff(np.sort(bits))) > steps)
-
-
 def has_prefix(texts: Any, pattern: str) -> bool:
     """Return whether a cell that begins with a zero or a sign matches a pattern."""
-    for chunk in (chunk for chunk in texts.chunks if chunk.null_count < len(chunk)):
-        _, offsets, data = chunk.buffers()
-        starts = np.frombuffer(offsets, np.int64, len(chunk) + 1, chunk.offset * 8)
-        letters = np.frombuffer(data, np.uint8)
-        unusual = np.flatnonzero(letters.take(starts[:-1], mode="clip") <= ord("0"))
-        first, second = (letters.take(starts[unusual] + at, mode="clip") for at in (0, 1))
-        unusual = unusual[(second != ord(".")) & ((first != ord("-")) | (second == ord("0")))]
-        unusual = unusual[starts[unusual + 1] - starts[unusual] > 1]
-        if len(unusual) and count(matches(chunk.take(unusual), pattern)):
+    for chunk, letters, starts in raw_chunks(texts):
+        first = letters.take(starts[:-1], mode="clip")
+        if first.min() > ord("0") or len(letters) == 1:
+            continue
+        # The usual cells, such as 0, 0.5 and -3, are ruled out without the pattern.
+        second = letters[1:].take(starts[:-1], mode="clip")
+        is_unusual = (first <= ord("0")) & (second != ord(".")) & (np.diff(starts) > 1)
+        is_unusual &= (first != ord("-")) | (second == ord("0"))
+        if is_unusual.any() and count(matches(chunk.filter(is_unusual), pattern)):
             return True
     return False
 
@@ -147,11 +105,14 @@ def has_prefix(texts: Any, pattern: str) -> bool:
 def rounded_cell(texts: Any, values: Any) -> str:
     """Return a cell that has more digits than its float holds; empty if there is none."""
     suspects, magnitudes, sizes = [], pc.abs(values), pc.binary_length(texts)
+    if (pc.max(sizes).as_py() or 0) < 16 and not count(pc.is_inf(values)):
+        return ""
     if count(is_large := pc.greater_equal(magnitudes, _LARGE)):
         large = texts.filter(is_large)
         suspects.append(large.filter(matches(large, r"(?:\d\.?){16}|[eE]\+?\d{3}")))
     if count(is_long := pc.greater(sizes, 18)):
-        long = texts.filter(is_long)
+        long = texts.filter(is_long).cast(pa.large_string(), safe=False)
+        long = long.filter(pc.greater(pc.binary_length(pc.ascii_ltrim(long, "-0.")), 17))
         suspects.append(long.filter(matches(long, r"^[-0.]*[1-9](?:\.?\d){17}")))
     if count(is_wide := pc.and_(pc.greater_equal(magnitudes, _WIDE), pc.greater(sizes, 16))):
         wide, shortest = (x.filter(is_wide).cast(pa.large_string()) for x in (texts, values))
@@ -221,12 +182,12 @@ def read_numbers(
             return texts.cast(pa.int64()), rule
         except pa.ArrowInvalid:
             if not is_forced:
-                raise NotNumbersError("") from None  # an identifier: a float would lose digits
+                raise CodesError("") from None  # an identifier: a float would lose digits
     values = texts.cast(pa.float64())
     if rounded := rounded_cell(texts, values):
         reason = f"{quoted(rounded)} has more digits than a number can hold"
         if (is_large := abs(float(rounded)) >= _LARGE) and not is_forced:
-            raise NotNumbersError(f"{reason}. {_SET_TYPE}")
+            raise CodesError(f"{reason}. {_SET_TYPE}")
         if is_large or not is_forced:
             advice = "To keep them, set the column type to text or decimal"
             advice += "" if is_forced else "; to accept this, set it to number"
@@ -255,7 +216,7 @@ def _refuse_codes(texts: Any, *, has_fractions: bool) -> None:
     if not has_fractions:
         are_phones = count(matches(texts, _PHONE)) and not count(matches(texts, "^-"))
         if are_phones or count(matches(texts, _CODE)):
-            raise NotNumbersError("")
+            raise CodesError("")
     elif not count(matches(texts, r"[^\deE]")):
         example = texts.filter(matches(texts, _BARE_EXPONENT))[0].as_py()
         raise NotNumbersError(
@@ -268,7 +229,7 @@ def _refuse_codes(texts: Any, *, has_fractions: bool) -> None:
             f"{quoted(example)} could be a month. Set the column type to date, text or number"
         )
     elif len(padded := texts.filter(matches(texts, r"^0\d"))):
-        raise NotNumbersError(f"{quoted(padded[0])} has a leading zero, like a code. {_SET_TYPE}")
+        raise CodesError(f"{quoted(padded[0])} has a leading zero, like a code. {_SET_TYPE}")
 
 
 def _bare(texts: Any, rule: Rule) -> Any:

@@ -48,6 +48,7 @@ class Options:
         sheet: Sheet of a workbook, table of a database, or key of a JSON object; ``*`` for all
             sheets.
         types: By column, a `ColumnType` or a decimal type; see `digits_of`.
+        na_values: The markers for a missing value in any column.
         keeps_types: No string is converted or trimmed unless its column has a type in ``types``.
         is_strict: An invalid cell or row is an error, not a warning.
         joins_columns: Files may have different columns.
@@ -70,6 +71,7 @@ class Options:
     is_footer_guessed: bool = False
     sheet: str = ""
     types: Mapping[str, str] = field(default_factory=dict)
+    na_values: tuple[str, ...] = ()
     keeps_types: bool = False
     is_strict: bool = False
     joins_columns: bool = False
@@ -78,6 +80,10 @@ class Options:
     storage: Mapping[str, Any] = field(default_factory=dict, repr=False)
     progress: Callable[[str], None] = lambda text: None
     guard: Guard = NO_GUARD
+
+    def infers(self, column: str) -> bool:
+        """Return whether the reader chooses a column's type."""
+        return not (self.keeps_types or self.types.get(column))
 
 
 @dataclass(slots=True)
@@ -117,12 +123,6 @@ class Rule:
     is_settled: bool = False
     caveat: str = ""
 
-    @property
-    def respells(self) -> bool:
-        """Whether the values, converted back to text, have another notation than the cells."""
-        is_local = any(not re.fullmatch(r"%Y-%m-%d( %H:%M.*)?", each) for each in self.formats)
-        return bool(is_local or self.unit or self.thousands or self.decimal == ",")
-
 
 @dataclass(slots=True)
 class Outline:
@@ -155,15 +155,14 @@ class Reading:
         rules: Parsing rules by column.
         empty_texts: The columns without values that the source declares as text.
         spellings: By column, the distinct strings of declared text that was converted.
-        styles: By column of a CSV file, the `spelling_styles` of guessed floats.
-        endings: Their `float_endings`, until all files have been compared.
-        may_merge: The columns whose numbers lost a plus or digits without a warning.
-        zeros: The `zero_notes` of the table.
+        fractions: By column of inferred floats, the result of `fractions_of`.
         units: By column, the unit in a skipped row or in a number format.
         arguments: Arguments for pandas' reader of the format.
+        footer_warnings: The warnings about rows that were skipped at the end.
         outline: The rows around the data of a text or sheet.
         irregularity: Why no plain pandas call gives the same table; empty if one does.
         is_cut: Reading stopped at `Options.most_rows`.
+        bytes_read: How much of a UTF-8 text file that took; None for all of it.
         files: The names of the files that were read.
         lines: The line or sheet row of each row; empty unless it is one text file or sheet.
     """
@@ -176,17 +175,21 @@ class Reading:
     rules: dict[str, Rule] = field(default_factory=dict)
     spellings: dict[str, Any] = field(default_factory=dict)
     empty_texts: set[str] = field(default_factory=set)
-    styles: dict[str, set[int | str]] = field(default_factory=dict)
-    endings: dict[str, list[Any]] = field(default_factory=dict)
-    may_merge: set[str] = field(default_factory=set)
-    zeros: dict[str, str] = field(default_factory=dict)
+    fractions: dict[str, set[str]] = field(default_factory=dict)
     units: dict[str, str] = field(default_factory=dict)
     arguments: dict[str, Any] = field(default_factory=dict)
+    footer_warnings: list[str] = field(default_factory=list)
     outline: Outline = field(default_factory=Outline)
     irregularity: str = ""
     is_cut: bool = False
+    bytes_read: int | None = None
     files: list[str] = field(default_factory=list)
     lines: Sequence[int] = ()
+
+    @property
+    def has_types(self) -> bool:
+        """Whether the format tells text from other values, as all but CSV do."""
+        return self.guesses.get("format") != "csv"
 
     def misfit(
         self, options: Options, seen: str, outcome: str, rows: Callable[[], BadRows]

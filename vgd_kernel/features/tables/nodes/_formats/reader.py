@@ -5,12 +5,12 @@ Where the files disagree about a column's type or notation, it rereads them or w
 
 from __future__ import annotations
 
-import re
 import tempfile
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 from difflib import get_close_matches
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -18,15 +18,16 @@ import pandas as pd
 import pyarrow as pa
 
 from vgd_kernel.features.tables.nodes._columns import type_warnings
-from vgd_kernel.features.tables.nodes._formats.cells import TEXT, unique_names
+from vgd_kernel.features.tables.nodes._formats.cells import TEXT, Column, unique_names
+from vgd_kernel.features.tables.nodes._formats.column_readers import type_column
 from vgd_kernel.features.tables.nodes._formats.columns import (
-    SAME_NUMBER,
     borrowed_order,
     merge_remark,
 )
 from vgd_kernel.features.tables.nodes._formats.dates import GUESSED_ZONE, MIXED_ZONES, align_zones
 from vgd_kernel.features.tables.nodes._formats.files import convert_columns, format_of, read_file
-from vgd_kernel.features.tables.nodes._formats.numbers import has_merged_floats
+from vgd_kernel.features.tables.nodes._formats.merged_numbers import merge_warnings
+from vgd_kernel.features.tables.nodes._formats.missing_values import empty_text_markers
 from vgd_kernel.features.tables.nodes._formats.options import (
     Options,
     Reading,
@@ -35,12 +36,10 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._formats.partitions import contradicts
-from vgd_kernel.features.tables.nodes._formats.script_reading import TOTAL
 from vgd_kernel.features.tables.nodes._formats.sources import Source, sources_of, without_secrets
 from vgd_kernel.features.tables.nodes._formats.workbooks import filled_sheets
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     from_arrow,
-    note_zeros,
     note_zone,
     with_string_types,
 )
@@ -84,8 +83,9 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                 parts += _sheets(source, options) or [(source, _read(source, options))]
             if parts[1:]:
                 parts = _reconcile(parts, options)
-            else:
-                _check_floats(parts, options, options)
+            empty_text_markers(parts, options, Path(scratch), _read)
+            readings = [reading for _, reading in parts]
+            readings[0].warnings += merge_warnings(readings, partial(_strings, parts, options))
             for source, part in parts if options.is_strict else ():
                 _refuse_ambiguous(source, part, options)
             return parts
@@ -134,9 +134,6 @@ def _sheets(source: Source, options: Options) -> list[Part]:
     if hidden:
         advice = 'To read one, enter its name in "Sheet or table".'
         parts[0][1].warnings.append(f"Hidden sheets were skipped: {listed(hidden)}. {advice}")
-    if names[1:] and (totals := [x for x in names if re.match(f"{TOTAL}|summary$", x)]):
-        advice = "If they sum up the others, filter their rows out."
-        parts[0][1].warnings.append(f"These sheets were read as data: {listed(totals)}. {advice}")
     taken = dict.fromkeys(name for _, part in parts for name in part.frame.columns)
     column = unique_names([*taken, "sheet"])[-1]
     return [
@@ -179,11 +176,11 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
             spellings.setdefault(_folded(name), []).append(texts)
     guessing = replace(options, types={}, **settled)
     labels = _labels(parts)
-    conflicts = {
-        name: remark
-        for name, own in spellings.items()
-        if own[1:] and (remark := merge_remark(name, own, guessing, is_declared=True))
-    }
+    conflicts = {}
+    for name, own in spellings.items():
+        strings = Column(name, pa.chunked_array(own))
+        if len(own) > 1 and (remark := merge_remark(strings, type_column(strings, guessing))):
+            conflicts[name] = remark
     mixed = {name: files for name, files in kinds.items() if len(files) > 1}
     declared = _declared_texts(parts)
     for name, files in (_mixed_units(parts, options) | mixed).items():
@@ -198,27 +195,15 @@ def _reconcile(parts: list[Part], options: Options) -> list[Part]:
         label = quoted(labels.get(name, name))
         remarks = parts[0][1].notes if name in declared else parts[0][1].warnings
         remarks.append(f"Column {label} was read as text: {reason}.")
-    suspects = {name for _, part in parts for name in part.may_merge} - options.types.keys()
-    for _, part in parts:  # without a common style, the strings are compared
-        part.styles |= {
-            x: set()
-            for x in part.frame.columns
-            if x in suspects and kind_of(part.frame[x]) == "number"
-        }
-    _check_floats(parts, options, guessing)
     return parts
 
 
-def _check_floats(parts: list[Part], options: Options, guessing: Options) -> None:
-    def reread(name: str) -> Iterator[Any]:
-        for source in (source for source, part in parts if name in part.styles):
+def _strings(parts: list[Part], options: Options, name: str) -> Iterator[Any]:
+    """Read a column of floats again, and yield its distinct strings in each file."""
+    for source, part in parts:
+        if name in part.fractions:
             cells = _read(source, replace(options, types={name: "text"})).frame[name]
-            yield pa.array(cells.drop_duplicates(), TEXT)
-
-    def merges(name: str) -> bool:
-        return has_merged_floats([x for _, part in parts for x in part.endings.pop(name, ())])
-
-    warn_of_merged_numbers(parts, reread, merges, guessing)
+            yield pa.array(cells.dropna().unique().tolist(), TEXT)
 
 
 def _declared_texts(parts: list[Part]) -> set[str]:
@@ -231,27 +216,6 @@ def _declared_texts(parts: list[Part]) -> set[str]:
         if column.count() and name not in part.spellings
         if not is_strings(column) or getattr(part.rules.get(str(name)), "has_own_values", False)
     }
-
-
-def warn_of_merged_numbers(
-    parts: list[Part],
-    texts: Callable[[str], Iterable[Any]],
-    merges: Callable[[str], bool],
-    options: Options,
-) -> None:
-    """Warn if CSV files spell one number differently, or have decimals that became one float.
-
-    For a column, `texts` reads the strings again, and `merges` gives `has_merged_floats`.
-    """
-    for name in dict.fromkeys(name for _, part in parts for name in part.styles):
-        styles = [part.styles[name] for _, part in parts if name in part.styles]
-        warnings = (x for _, part in parts for x in part.warnings if quoted(name) in x)
-        is_suspect = merges(name) or (styles[1:] and not set.intersection(*styles))
-        if is_suspect and SAME_NUMBER not in "".join(warnings):
-            chunks = [x for each in texts(name) for x in pa.chunked_array(each).chunks]
-            if remark := merge_remark(name, chunks, options, is_declared=False):
-                subject = "With the other files, column" if styles[1:] else "Column"
-                parts[0][1].warnings.append(f"{subject} {quoted(name)} {remark}.")
 
 
 def _places(files: dict[str, str]) -> str:
@@ -339,10 +303,6 @@ def joined(parts: list[Part], options: Options) -> Reading:
     combined.lines = () if frames[1:] else combined.lines
     combined.frame = append_rows(*frames) if frames[1:] else frames[0]
     with_string_types(combined.frame, [part.frame for _, part in parts])
-    for name in dict.fromkeys(name for _, part in parts for name in part.zeros):
-        formats = {part.zeros[name] for _, part in parts if name in part.zeros}
-        label = spellings.get(_folded(name), name)
-        note_zeros(combined.frame, {label: formats.pop() if len(formats) == 1 else "any"})
     parsed = {name for _, part in parts for name, rule in part.rules.items() if rule.formats}
     for dtype in (dtype for name, dtype in combined.frame.dtypes.items() if name in parsed):
         note_zone(combined.frame, getattr(dtype, "tz", None), is_guessed=True)

@@ -97,8 +97,6 @@ def read_json(path: Path, options: Options, reading: Reading) -> Cells:
                     f"Column {quoted(new.name)} was rounded to about 16 digits. To keep all of "
                     "them, set the column type to text or decimal."
                 )
-            elif new != old:
-                reading.may_merge.add(new.name)
     if "text" in options.types.values() and _TRAILING_ZERO.search(text):
         exact = _parse(text, _float_or_spelling, options, Reading(guesses=dict(reading.guesses)))
         for at, new in enumerate(exact.columns if exact.rows == cells.rows else ()):
@@ -198,7 +196,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
         value = _chosen_rows(value, options, reading)
     if value == []:
         reading.irregularity = "it has no rows"
-        reading.warnings.append("The list of rows is empty, so it has no columns either.")
+        reading.notes.append("The list of rows is empty, so it has no columns either.")
         return Cells([], ())
     if not isinstance(value, list):
         raise TableError(f"it contains {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
@@ -370,14 +368,14 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
 
 
 def _read_seconds(column: Column, options: Options, reading: Reading) -> None:
-    """Convert the durations that the sql node has stored, if asked to; otherwise warn."""
+    """Convert the durations that the sql node has stored, if asked to."""
     kind = options.types.get(column.name, "duration" * options.keeps_types)
     if kind == "duration" and column.values is not None:
         microseconds = pc.round(pc.multiply(column.values.cast(pa.float64(), safe=False), 1e6))
         column.values = microseconds.cast(pa.int64()).cast(pa.duration("us"))
         column.objects, reading.irregularity = None, "it has durations in seconds"
     elif not kind:
-        reading.warnings.append(
+        reading.notes.append(
             f"Column {quoted(column.name)} is INTERVAL, and was read as numbers of seconds, but "
             "formulas take numbers for days. Set the column type to duration or number."
         )

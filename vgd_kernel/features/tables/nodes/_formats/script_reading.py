@@ -23,13 +23,16 @@ from vgd_kernel.features.tables.nodes._helpers.strings import as_strings, text_i
 from vgd_kernel.features.tables.nodes._helpers.times import plain_clocks, read_times
 
 NULL_MARKERS = frozenset({"na", "nan", "nat", "null", "none", "\\n", "<na>", "-", "–", "—", "."})
-"""Common markers for a missing value. Text columns keep them: NA is Namibia."""
+"""Common markers for a missing value among numbers and dates."""
 
-ERROR_MARKERS = frozenset({
-    "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "#div/0!", "#value!", "#wert!",
-    "#ref!", "#num!", "#name?", "missing",
-})  # fmt: skip
-"""Markers for a missing value that deserve a warning."""
+TEXT_MARKERS = ("NA", "NULL")
+"""These also mark missing text, if the file uses them among numbers or dates."""
+
+FORMULA_ERRORS = frozenset({"#div/0!", "#value!", "#wert!", "#ref!", "#num!", "#name?"})
+ERROR_MARKERS = FORMULA_ERRORS | {
+    "n/a", "n.a.", "k.a.", "?", "..", "...", "--", "#n/a", "#nv", "missing",
+}  # fmt: skip
+"""Markers for a missing value that are reported, and that a strict reading refuses."""
 
 TOTAL_WORD = (
     r"(?:(?:grand|sub)[ -]?)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?|insgesamt|"
@@ -140,14 +143,18 @@ def has_only_values(cells: pd.Series) -> bool:
     return bool(len(cells) and values.all() and not cells.str.fullmatch(r"0\d+").any())
 
 
-def as_texts(cells: pd.Series, *, is_set: bool = False, is_exact: bool = False) -> pd.Series:
+def as_texts(
+    cells: pd.Series, *, is_set: bool = False, is_exact: bool = False, missing: Any = ()
+) -> pd.Series:
     """Return trimmed strings, without the apostrophe that escapes a formula."""
     require(is_set or not has_only_values(cells), f"Column {cells.name!r} is no longer text")
     cells = as_strings(cells)
+    has_cells = cells.dropna().str.strip().ne("").any()
     if not is_exact:
         cells = cells.str.strip().str.replace(r"^'('*[=+\-@\t\r])", r"\1", regex=True)
-        cells = cells.mask(cells == "")
-    is_untyped = len(cells) and not (is_set or is_exact or cells.count())
+        cells = cells.mask(cells.isin(["", *missing]))
+        require_cells(cells, ~cells.isin(TEXT_MARKERS) | is_set, "no new missing value marker")
+    is_untyped = len(cells) and not (is_set or is_exact or has_cells)
     is_object = is_untyped or text_is_object()
     return cells.astype(object).where(cells.notna(), None) if is_object else cells
 
