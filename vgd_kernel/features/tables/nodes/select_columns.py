@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import Any, Literal
 
 from pydantic import Field
@@ -112,12 +112,12 @@ class SelectColumns(TableStep):
         if names:
             yield f"{table}.rename(columns={literal(names)})"
 
-    def _apply(self, values: Sequence[Any]) -> tuple[Any, list[str], str]:
+    def apply(self, *values: Any) -> tuple[Any, list[str]]:
         """Give an empty list of rows the columns to keep, which it would have on another day."""
         if self.action == "keep" and self.columns and is_blank(values[0]):
             renamed = (rename.column for rename in self.renames if rename.column)
-            values = [named_table([*self.columns, *renamed])]
-        return super()._apply(values)
+            values = (named_table([*self.columns, *renamed]),)
+        return super().apply(*values)
 
     def _chosen(self, table: Table) -> str:
         if self.action != "drop":
