@@ -197,9 +197,9 @@ def test_equality_keeps_strings_apart_that_are_in_different_batches(is_streamed)
 
 @pytest.mark.parametrize(
     ("name", "last", "warns"),
-    [("length (mm:ss)", "5:10", True), ("t", "1:02:10", True), ("worked (hh:mm)", "5:10", False)],
+    [("length (mm:ss)", "5:10", False), ("t", "1:02:10", True), ("worked (hh:mm)", "5:10", False)],
 )
-def test_likely_minutes_and_seconds_are_reported(name, last, warns):
+def test_only_the_values_make_minutes_and_seconds_ambiguous(name, last, warns):
     Path("in.csv").write_text(f"id,{name}\n1,4:30\n2,{last}\n")
     typed = Flow().read_table("in.csv", types={name: "duration"})
     for node in (typed, Flow().read_table("in.csv").add_column("r", f"hours(`{name}`)")):

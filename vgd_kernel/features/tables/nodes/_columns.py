@@ -46,7 +46,6 @@ DOUBTFUL_YEARS = (*range(1969, 1980), *range(2030, 2069))
 """With two digits, these may as well be due dates a century later, or births a century earlier."""
 
 _OFFSET = r":\d\d(?:\.\d+)? ?[-+](?!00:?00|00$)\d\d(?::?\d\d)?$"
-_MINUTES_NAME = re.compile(r"(?i)(?<![a-z:])(?:mm?.?ss|min|mins|minutes|secs?|pace|lap)(?![a-z])")
 _BOOLEANS = {"true": True, "yes": True, "1": True, "false": False, "no": False, "0": False}
 
 
@@ -434,11 +433,11 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
 
 
 def minutes_caveat(name: str, texts: pd.Series[Any]) -> str:
-    """Return a caveat if the name, or 59:30 beside 1:02:10, suggests minutes and seconds."""
+    """Return a caveat if 59:30 is beside 1:02:10, and so may be minutes and seconds."""
     share = functions()["matching_share"]
     if not share(texts, r"-?\d+:\d\d"):
         return ""
-    if not (_MINUTES_NAME.search(name) or share(texts, r"-?\d+:\d\d:[0.]*[1-9][\d.]*")):
+    if not share(texts, r"-?\d+:\d\d:[0.]*[1-9][\d.]*"):
         return ""
     return (
         "has values such as 4:30, which count as hours and minutes. For minutes and seconds, read "

@@ -107,19 +107,6 @@ def is_guessed_zone(frame: Any, zone: Any) -> bool:
     return bool(json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(f"zone {zone}"))
 
 
-def zero_notes(frame: Any) -> dict[str, str]:
-    """Return the float columns that were read from text with trailing zeros, with its format.
-
-    That is a fixed number of places, "pointed" (only ``.0``), "any", or "merged" (of two tables).
-    """
-    return column_notes(frame, "zeros", "f")
-
-
-def notations(frame: Any) -> dict[str, str]:
-    """Return the numbers and dates whose text was different in the file, with their unit or ""."""
-    return column_notes(frame, "notation", "fiuM")
-
-
 def column_notes(frame: Any, topic: str, kinds: str) -> dict[str, str]:
     """Return the notes on a topic, of the columns that still have one of NumPy's kinds."""
     notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
@@ -135,11 +122,6 @@ def note_columns(frame: Any, topic: str, by_name: dict[str, str]) -> Any:
         notes |= {f"{topic} {name}": note for name, note in by_name.items()}
         frame.attrs[STRING_TYPES] = json.dumps(notes)
     return frame
-
-
-def note_zeros(frame: Any, zeros: dict[str, str]) -> Any:
-    """Return a table after adding to its `zero_notes`."""
-    return note_columns(frame, "zeros", zeros)
 
 
 def note_unscaled(frame: Any, name: str) -> Any:
@@ -560,12 +542,6 @@ __all__ = (
     "as_objects",
     "has_source_type",
     "held_columns",
-    "is_guessed_zone",
-    "notations",
-    "note_columns",
     "note_unscaled",
-    "note_zeros",
-    "note_zone",
     "with_string_types",
-    "zero_notes",
 )
