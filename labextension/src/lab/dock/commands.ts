@@ -71,6 +71,16 @@ export function addDocking(services: Services, restorer: ILayoutRestorer | null)
   });
   app.commands.addKeyBinding({ command: SAVE_NOTEBOOK, keys: ['Accel S'], selector: '.vgd-dock' });
 
+  // The File, Run and Kernel menus act on the active tab, so they would be disabled for a canvas.
+  const activateNotebook = ({ target }: Event): void => {
+    const active = app.shell.currentWidget;
+    const opensMenu = target instanceof Element && target.closest('#jp-MainMenu');
+    if (opensMenu && active instanceof DockedCanvas) {
+      active.notebook.content.node.focus({ preventScroll: true });
+    }
+  };
+  app.shell.node.addEventListener('pointerdown', activateNotebook, { capture: true });
+
   void restorer?.restore(tracker, {
     command: DOCK_CANVAS,
     args: ({ notebook, address }) => ({ path: notebook.context.path, ...address }),
