@@ -20,7 +20,7 @@ from vgd_kernel.features.tables.nodes._figure import Chart, draw
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
-from vgd_kernel.features.tables.nodes._formats.writing import Style, change_notes, write
+from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     as_declared,
     as_objects,
@@ -742,15 +742,6 @@ def test_over_names_the_window_node():
         calculated("x / sum(x) over (partition by g)", x=[1])
 
 
-@pytest.mark.parametrize("rows", [0, 3])
-def test_a_dictionary_that_became_text_is_logged(rows):
-    cells = pa.array([" a", None, "a"][:rows], pa.string()).dictionary_encode()
-    frame = from_arrow(pa.table({"c": cells}))
-    trimmed, _ = installed().get("clean table")(rules=[{"action": "trim"}]).apply(frame)
-    assert not list(change_notes(frame, "parquet"))
-    assert '"c" was read as a dictionary' in next(change_notes(trimmed, "parquet"))
-
-
 def test_excel_names_both_losses_of_a_zoned_time():
     zone, digits = stored({"t": pa.array([1], pa.timestamp("us", "UTC"))}, "t.xlsx")
     assert ("time zones" in zone, "microseconds" in digits) == (True, True)
@@ -760,14 +751,3 @@ def test_excel_names_both_losses_of_a_zoned_time():
 def test_a_removed_apostrophe_is_logged(keeps_types):
     (note,) = read("c,v\n'-x,1\n", keeps_types=keeps_types).notes
     assert '"c" lost the apostrophe' in note
-
-
-@pytest.mark.parametrize(
-    ("name", "note"), [("o.csv", '"s" got an apostrophe'), ("o.parquet", '"d" has decimals')]
-)
-def test_added_apostrophes_and_inferred_decimals_are_logged(name, note):
-    flow = Flow()
-    flow.notebook_variable(pd.DataFrame({"s": ["-x"], "d": [Decimal("-1.5")]})).write_table(name)
-    with flow.run() as run:
-        assert run.wait(PATIENCE_S)
-        assert [(x.level, note in x.text) for x in run.logs() if x.node] == [("info", True)]

@@ -165,8 +165,10 @@ class SeriesTable:
         else:
             seconds = times.to_numpy(dtype=float, na_value=np.nan) * self.unit_s
         is_usable = (abs(values) < LARGEST) & np.isfinite(seconds)
-        if skipped := int((~is_usable).sum()):
-            self.warnings.append(f"Skipped {counted(skipped, 'row')} without a value or a time.")
+        if skipped := int((~is_usable & ~np.isnan(values)).sum()):  # an empty cell is no loss
+            self.warnings.append(
+                f"Skipped {counted(skipped, 'row')} without a time or a finite value."
+            )
         keys = pd.factorize(frame[self.key])[0] if self.key else np.zeros(len(frame))
         order = np.lexsort((seconds, keys))
         for group in np.split(order, np.flatnonzero(np.diff(keys[order])) + 1):

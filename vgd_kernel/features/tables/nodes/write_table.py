@@ -244,7 +244,8 @@ class WriteTable(TableFileNode):
 
         def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
             from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
-            from vgd_kernel.features.tables.nodes._formats.writing import change_notes, write
+            from vgd_kernel.features.tables.nodes._formats.write_losses import change_notes
+            from vgd_kernel.features.tables.nodes._formats.writing import write
             from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_stored
 
             if not name:
@@ -255,9 +256,7 @@ class WriteTable(TableFileNode):
                 if frame is None:
                     return 0, []
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
-            notes.update(
-                change_notes(frame, self.file_style().of(name).format, is_query="sql" in msg)
-            )
+            notes.update(change_notes(frame, self.file_style().of(name).format))
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if self.partition_by:
                 save = partial(write_partitions, [frame], *save.args[1:])

@@ -15,14 +15,13 @@ from vgd_kernel.features.tables.nodes._formats.options import Options, TableErro
 from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, json_text, plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES
-from vgd_kernel.features.tables.nodes._formats.writing import (
-    Style,
+from vgd_kernel.features.tables.nodes._formats.write_losses import (
     blanks,
     change_notes,
+    losses,
     merged_blanks,
-    schema_drift,
-    unsupported,
 )
+from vgd_kernel.features.tables.nodes._formats.writing import Style
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import has_parts
 from vgd_kernel.features.tables.plan.query_resources import Work
@@ -66,7 +65,7 @@ def stream(
             notes.update(change_notes(batch, style.format))
             blank_cells.update(blanks(batch, style.format))
             if (done := done + len(batch)) == total and len(batch):
-                warnings[:] = [*unsupported(batch, style.format), *merged_blanks(blank_cells)]
+                warnings[:] = [*losses(batch, style.format), *merged_blanks(blank_cells)]
             yield batch
         work.progress()
 
@@ -90,7 +89,7 @@ def stream(
     except (OSError, ValueError, pa.ArrowException) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {name}: {reason}.") from error
-    return total, warnings + schema_drift(target, style, guard), sorted(notes)
+    return total, warnings, sorted(notes)
 
 
 def _deciding_rows(batches: Iterable[pd.DataFrame]) -> pd.DataFrame:

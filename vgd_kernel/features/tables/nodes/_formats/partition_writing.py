@@ -18,7 +18,6 @@ import pyarrow as pa
 
 from vgd_kernel.features.tables.empty_lists import blank_table, lacks_columns
 from vgd_kernel.features.tables.model import Publishing
-from vgd_kernel.features.tables.nodes._columns import declared_order
 from vgd_kernel.features.tables.nodes._formats.appending import cast_exactly
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError, listed, quoted
 from vgd_kernel.features.tables.nodes._formats.partitions import (
@@ -32,7 +31,6 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
 from vgd_kernel.features.tables.nodes._formats.script_writing import plain
 from vgd_kernel.features.tables.nodes._formats.sources import SUFFIXES, partition_files, suffix_of
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import has_source_type
 from vgd_kernel.features.tables.nodes._helpers.strings import spell_cell
 from vgd_kernel.features.tables.nodes._table import Table, kind_of
 from vgd_kernel.system.files import replace_file
@@ -90,8 +88,9 @@ def write_partitions(
                 options.guard.check_path(target, write=True)
                 target.parent.mkdir(parents=True, exist_ok=True)
                 targets[target] = Path(drafts, f".{len(targets)}{suffix}")
-                written = write(rows, str(targets[target]), own, publishing, options)
-                warnings += _conform(targets[target], model, style) if model else written
+                warnings += write(rows, str(targets[target]), own, publishing, options)
+                if model:
+                    warnings += _conform(targets[target], model, style)
             for target, draft in targets.items():
                 replace_file(draft, target)
         written_folders = {target.parent for target in targets}
@@ -160,13 +159,6 @@ def _is_table(path: Path) -> bool:
     return suffix_of(path.name) in SUFFIXES and path.name[0] not in "._" and path.is_file()
 
 
-def _declared_kind(column: pd.Series[Any]) -> str:
-    """Return the name of the type of a column without values."""
-    if column.dtype == object:
-        return "unknown"
-    return column.dtype.name if (kind := kind_of(column)) == "other" else kind
-
-
 def _refuse_other_code(new: Path, old: Path, others: Iterable[Path]) -> None:
     """Raise if two spellings of a number, such as 7 and 007, may be different keys."""
     for at, pair in enumerate(zip(new.parts, old.parts, strict=True)):
@@ -203,15 +195,9 @@ def _partitions(
 ) -> Iterator[tuple[Path, pd.DataFrame]]:
     """Yield the folder and the other columns of each group of rows; warn of keys that change.
 
-    ``others`` are the partitions that stay in the folder, whose values give an empty key its type.
-    Rows go to the one that has their keys, even if it spells a time or 19.0 otherwise.
+    ``others`` are the partitions that stay in the folder. Rows go to the one that has their keys,
+    even if it spells a time or 19.0 otherwise.
     """
-    typed = {
-        key
-        for path in others
-        for key, part in zip(keys, path.parts, strict=False)
-        if NULL not in part
-    }
     texts, kinds = {key: set[str | None]() for key in keys}, dict[str, str]()
     parts = (pair for path in others for pair in zip(keys, path.parts, strict=False))
     dated = {key for key, part in parts if re.search(r"=\d{4}-\d\d-\d\d$", part)}
@@ -221,11 +207,6 @@ def _partitions(
             continue
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: _key_kind(frame[key]) for key in keys if frame[key].count()}
-        empty_keys = [key for key in keys if key not in (*kinds, *typed)]
-        for key in empty_keys:
-            is_untyped = frame[key].dtype.kind == "f" and not has_source_type(frame, key)
-            if not is_untyped and (kind := _declared_kind(frame[key])) not in ("text", "unknown"):
-                kinds[key] = kind
         if len(keys) == frame.shape[1]:
             text = "All columns are partition columns. Leave at least one for the files."
             raise TableError(text, field="partitionBy")
@@ -235,15 +216,6 @@ def _partitions(
                 raise TableError(
                     f"{text} Partition by text, numbers or dates.", field="partitionBy"
                 )
-        names = {key: frame[key].dtype.name.lower().removesuffix("[pyarrow]") for key in kinds}
-        kinds |= {x: own for x, own in names.items() if re.match(r"\D+(8|16|32)$|decimal", own)}
-        kinds |= {x: "ordered categories" for x in keys if declared_order(frame[x].dtype)}
-        warnings += [
-            f"Column {quoted(key)} has floats, so values such as 3.1 and 3.10 share a partition. "
-            'Set its type to text or decimal in "read table".'
-            for key in keys
-            if frame[key].dtype.kind == "f" and frame[key].count()
-        ]
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         are_text = [kind_of(frame[key]) == "text" for key in keys]
@@ -265,7 +237,7 @@ def _partitions(
             texts[key].add(unquote(part.partition("=")[2]))
     warnings += [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
-        + ' Set its type in "read table".' * (kind.isalpha() or "zone" in kind)
+        ' Set its type in "read table".'
         for key, kind in kinds.items()
         if _key_kind(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
     ]

@@ -22,9 +22,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
 )
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
 from vgd_kernel.features.tables.stored_times import (
-    DATES_AS_TEXT,
     fits_float,
-    has_local_dates,
     with_checked_times,
     with_stored_time_format,
 )
@@ -141,6 +139,13 @@ def refuse_changed_cells(column: pd.Series, stored: str) -> None:
             )
 
 
+def changes_as_number(text: str) -> bool:
+    """Return whether SQLite takes text for a number that is spelled differently, such as 3.10."""
+    if not re.fullmatch(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*", text, re.ASCII):
+        return False
+    return not re.fullmatch(r"-?[1-9]\d*|0", text) and text != repr(float(text)).removesuffix(".0")
+
+
 def type_conflicts(column: pd.Series, stored: str) -> list[str]:
     """Return a warning if SQLite would store numbers as text, or text as numbers."""
     start = f'Column "{column.name}" is stored as {stored}'
@@ -148,8 +153,10 @@ def type_conflicts(column: pd.Series, stored: str) -> list[str]:
     if re.search("(?i)CHAR|CLOB|TEXT", stored) and column.dtype.kind in "biuf" and column.count():
         return [f"{start}, so the new numbers become text, and 10 sorts before 9. {advice}"]
     is_numeric = re.search("(?i)INT|REAL|FLOA|DOUB|NUM|DEC|BOOL", stored)
-    if is_numeric and column.dtype.kind in "OU" and str in map(type, cells_of(column)):
-        return [f"{start}, so new text such as 3.10 or 24E01 becomes a number. {advice}"]
+    if is_numeric and column.dtype.kind in "OU":
+        for cell in cells_of(column):
+            if isinstance(cell, str) and changes_as_number(cell):
+                return [f'{start}, so new text such as "{cell}" becomes a number. {advice}']
     return []
 
 
@@ -214,21 +221,9 @@ def write_rows(
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
             notes += type_conflicts(frame[own], stored)
-            targets[list(frame).index(own)] = sql_name(own), stored
-            clocks = cells_of(frame[own]) if stored == "DATE" != types[own] else ()
-            if any(re.search(r"\d[T ][0:.]*[1-9]", str(cell)) for cell in clocks):
-                notes.append(
-                    f'Column "{own}" is stored as DATE, but the new rows keep their time of day, '
-                    'so they equal no day. Set its type to day in "read table".'
-                )
-            if stored == "TEXT" and has_local_dates(frame[own].tolist()):
-                notes.append(DATES_AS_TEXT.format(sql_name(own)))
-            if stored == "TEXT" and contents[own] == "decimal":
-                notes.append(
-                    f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
-                    f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
-                )
-    times = {at: sql_name(n) for at, n in enumerate(contents) if contents[n].startswith("date")}
+            if contents[own].startswith("date"):
+                targets[list(frame).index(own)] = sql_name(own), stored
+    times = {at: name for at, (name, _) in targets.items()}
     rows, warnings = with_stored_time_format(rows, database, table, times)
     rows = with_checked_times(rows, database, table, targets, warnings)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))

@@ -1,13 +1,7 @@
-"""Writes table files for *write table*, and generates the equivalent pandas code.
-
-It warns of types and values that the format cannot preserve. Spreadsheet formulas are kept as text.
-"""
+"""Writes table files for *write table*, and generates the equivalent pandas code."""
 
 from __future__ import annotations
 
-import datetime
-import glob
-import json
 import re
 import shutil
 import sqlite3
@@ -18,7 +12,6 @@ from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
-from decimal import Decimal
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -31,7 +24,6 @@ from vgd_kernel.features.tables import stored_times
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes import _helpers
 from vgd_kernel.features.tables.nodes._columns import cells as named_cells
-from vgd_kernel.features.tables.nodes._columns import stray_word_columns
 from vgd_kernel.features.tables.nodes._definitions import definitions
 from vgd_kernel.features.tables.nodes._formats import script_writing
 from vgd_kernel.features.tables.nodes._formats.appending import append
@@ -39,15 +31,10 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     Format,
     Options,
     TableError,
-    listed,
     quoted,
 )
-from vgd_kernel.features.tables.nodes._formats.script_reading import NULL_MARKERS
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
-    EXACT_IN_EXCEL,
-    FORMULA,
     for_csv,
-    for_excel,
     json_text,
     plain,
     refuse_other_sheets,
@@ -68,23 +55,20 @@ from vgd_kernel.features.tables.nodes._formats.sources import (
     suffix_of,
     without_secrets,
 )
+from vgd_kernel.features.tables.nodes._formats.write_losses import (
+    blanks,
+    losses,
+    merged_blanks,
+    numeric_text_columns,
+)
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
-from vgd_kernel.features.tables.nodes._integers import magnitude
-from vgd_kernel.features.tables.nodes._table import PandasCode, Table, kind_of, literal
-from vgd_kernel.model.security.guard import Guard
-from vgd_kernel.model.values.table_values import json_losses
+from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
 
 _READ_ONLY_SUFFIXES = (".xls", ".xlsb", ".xlsm", ".ods")
 _NO_LABELS = "Row labels such as {} are not written. To keep them, call reset_index() first."
-
-_SET_TYPE = 'Set a type in "read table" or "clean table", or with CAST in "sql".'
-_AS_TEXT = (
-    "Column {} was written as text, because {} has no type for times of day with UTC offsets, or "
-    "for timestamps with and without one."
-)
 
 _UPDATE_LOCK = threading.Lock()
 """Held while a file is read, changed and replaced, so that no node undoes another's work."""
@@ -148,9 +132,7 @@ def write(
     lost = [_NO_LABELS.format(quoted(frame.index[0]))] if has_labels else []
     frame, configured, style, shown = plain(frame), style, style.of(name), without_secrets(name)
     if style.format in ("parquet", "feather"):
-        texts = arrow_columns.zoned_times(frame)
-        lost += [_AS_TEXT.format(quoted(label), style.format.title()) for label in texts]
-        for label, column in texts.items():
+        for label, column in arrow_columns.zoned_times(frame).items():
             frame[label] = column
     is_update = style.appends or style.format in ("excel", "sqlite")
     store = partial(_store, frame, style, configured)
@@ -162,20 +144,8 @@ def write(
     _refuse_mixed(frame, style, shown)
     if style.format not in ("feather", "parquet"):
         _refuse_far_times(frame)
-    lost += unsupported(frame, style.format)
+    lost += losses(frame, style.format)
     lost += merged_blanks(set(blanks(frame, style.format)))
-    if style.format == "parquet" and not style.appends:
-        empty = (name for name, x in frame.items() if x.dtype == object and not x.count())
-        untyped = (name for name in empty if not arrow_columns.is_unscaled(frame, name))
-        if names := [str(name) for name in untyped if not arrow_columns.is_empty_text(frame, name)]:
-            lost.append(
-                f"Without values or a type, {listed(names)} got Parquet's type null. {_SET_TYPE}"
-            )
-        if names := [str(name) for name, x in frame.items() if _has_untyped_part(x)]:
-            lost.append(
-                f"Without values, items or fields in {listed(names)} got Parquet's type null. "
-                'To keep one type, use CAST in "sql", or convert them to text.'
-            )
     try:
         with ExitStack() as locks:
             if is_update:
@@ -191,7 +161,7 @@ def write(
                 return lost + store(target, target)  # one transaction; other tables stay
             with publishing.replacing(target) as path:
                 lost += store(target, path)
-            return lost + schema_drift(target, style, options.guard)
+            return lost
     except UnicodeEncodeError as error:
         raise TableError(
             f"Could not write {shown}: {configured.encoding or 'its encoding'} cannot encode "
@@ -211,11 +181,6 @@ def write(
         if isinstance(error, pa.ArrowNotImplementedError) and style.format == "parquet":
             reason = next(_parquet_type_errors(frame), reason)
         raise TableError(f"Could not write {shown}: {reason}.") from error
-
-
-def _has_untyped_part(column: pd.Series[Any]) -> bool:
-    kind = pa.infer_type(column.to_numpy(), from_pandas=True) if column.dtype == object else ""
-    return bool(re.search(r": null[,>]", str(kind)))
 
 
 def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
@@ -239,170 +204,6 @@ def _refuse_far_times(frame: pd.DataFrame) -> None:
                 f"Column {quoted(name)} has local times outside the years 1 to 9999. Keep it in "
                 "UTC, or write Parquet."
             )
-
-
-def unsupported(frame: pd.DataFrame, format: Format) -> Iterator[str]:
-    """Yield a warning for each column whose type the format does not have."""
-    if format in ("csv", "excel") and len(frame) and frame.tail(1).isna().all(axis=None):
-        yield f"The last row is empty in {listed([*frame])}, so it may not be read back."
-    lacking = {list, dict, np.ndarray} if format in ("csv", "excel", "sqlite") else set()
-    for name, column in frame.items() if format not in ("parquet", "feather") else ():
-        is_arrow = isinstance(column.dtype, pd.ArrowDtype) and column.dtype.kind != "M"
-        cells = column.dropna().head(1) if is_arrow else column if column.dtype == object else ()
-        if format == "excel" and hasattr(column.dtype, "tz"):
-            yield f"Column {quoted(name)} was written as local times: Excel has no time zones."
-            column = column.dt.tz_localize(None)
-        if format == "excel" and column.dtype.kind == "O" and any(map(_is_rounded, column)):
-            yield f"Column {quoted(name)} was rounded: Excel has 15 digits. To keep all, use CSV."
-        elif format == "excel" and magnitude(column) >= EXACT_IN_EXCEL:
-            yield f"Column {quoted(name)} has integers of over 15 digits, which are text in Excel."
-        elif format == "excel" and _has_microseconds(column):
-            yield f"Column {quoted(name)} was rounded: Excel has no microseconds. CSV keeps them."
-        elif format == "excel" and _becomes_text(column):
-            yield f"Column {quoted(name)} has long decimals or old dates, which are text in Excel."
-        elif format == "sqlite" and column.dtype.kind == "m":
-            yield (
-                f"Column {quoted(name)} has durations, which were written as text that SQL cannot "
-                "add up or sort. For that, convert them with hours(…) in a formula."
-            )
-        elif format in ("json", "jsonl") and strings.is_nested(column):
-            yield from json_losses(name, pa.array(column))
-        elif set(map(type, cells)) & (lacking if format == "sqlite" else {*lacking, bytes}):
-            yield (
-                f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
-                "To keep them, use Parquet."
-            )
-
-
-def change_notes(frame: pd.DataFrame, format: Format, *, is_query: bool = False) -> Iterator[str]:
-    """Yield a log line for each column that is written in another form, but loses no value.
-
-    With ``is_query``, the sql node has already reported the types of its decimals.
-    """
-    sources = json.loads(frame.attrs.get(arrow_columns.STRING_TYPES, "{}"))
-    for name, dtype in (
-        frame.dtypes.items() if format not in ("excel", "feather", "parquet") else ()
-    ):
-        if "/" in (zone := str(getattr(dtype, "tz", ""))):
-            yield f"Column {quoted(name)} is written without the name of its time zone, {zone}."
-    for name, column in plain(frame).items() if format in ("csv", "parquet", "feather") else ():
-        if "arrow.uuid" in column.dtype.name:  # pandas 2 cannot infer its kind
-            continue
-        kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
-        if format == "csv":
-            is_text = kind in ("string", "mixed", "mixed-integer")
-            if re.match(FORMULA, str(name)) or (
-                is_text and column.astype("string").str.match(FORMULA).any()
-            ):
-                yield (
-                    f"Column {quoted(name)} got an apostrophe before a leading =, +, - or @, so "
-                    'that spreadsheets run no formula. Only "read table" removes it.'
-                )
-        elif "int" in sources.get(name, "") and strings.is_strings(column):  # it had codes
-            yield f"Column {quoted(name)} was read as a dictionary, but a step made it plain text."
-        elif (
-            kind == "decimal"
-            and column.dtype == object
-            and not (is_query or arrow_columns.is_unscaled(frame, name))
-        ):
-            yield (
-                f"Column {quoted(name)} has decimals without a declared type, as after split or "
-                "merge(), so its values decide the type. For fixed places, use round(…, 2)."
-            )
-        elif column.dtype == object and strings.has_parts(column):
-            yield (
-                f"Column {quoted(name)} has lists or objects without a declared type, as from JSON "
-                'or merge(), so its values decide the type. For a fixed one, use CAST in "sql".'
-            )
-
-
-def _becomes_text(column: pd.Series[Any]) -> bool:
-    if column.dtype.kind == "M":
-        return bool((column.dt.year < 1900).any())
-    cells = column if column.dtype.kind == "O" else ()
-    own = [cell for cell in cells if type(cell) in (Decimal, datetime.date)]
-    return str in map(type, for_excel(pd.Series(own, dtype=object)))
-
-
-def blanks(frame: pd.DataFrame, format: Format) -> Iterator[tuple[str, str | None]]:
-    """Yield (column, blank) for each "", "NaN" or None, where the format writes these alike."""
-    for name, column in frame.items() if format not in ("parquet", "feather") else ():
-        yield from [(str(name), "NaN")] * (arrow_columns.stored_nans(column) is not None)
-    for name, column in frame.items() if format in ("csv", "excel") else ():
-        if column.dtype.kind in "OU" and kind_of(column) == "text":
-            yield from [(str(name), None)] * column.hasnans
-            yield from [(str(name), "")] * bool(column.isin([""]).any())
-        elif column.dtype == object and len(column) and not column.count():  # text in pandas 2
-            yield str(name), None
-
-
-def merged_blanks(cells: set[tuple[str, str | None]]) -> list[str]:
-    """Return the warnings about the columns whose `blanks` cannot be told apart."""
-    names = sorted(name for name, cell in cells if cell is None and (name, "") in cells)
-    advice = "To keep them apart, fill the empty cells in a formula, or use Parquet."
-    text = f"Empty strings and empty cells in {listed(names)} were written alike. {advice}"
-    nans = sorted(name for name, cell in cells if cell == "NaN")
-    as_empty = f"NaN in {listed(nans)} was written as an empty cell. To keep it, use Parquet."
-    return [text] * bool(names) + [as_empty] * bool(nans)
-
-
-def schema_drift(target: Path, style: Style, guard: Guard) -> list[str]:
-    """Warn if a new Parquet file has another schema than the one before it, such as yesterday's.
-
-    That is the preceding path that differs only in the digits of its name and of dated folders.
-    A short number that is attached to a word, as in ``out2``, makes no series, and files with other
-    columns need a date to be one.
-    """
-    from pyarrow import parquet
-
-    split = re.compile(r"\d{4,}|0\d+|(?<![a-zA-Z\d])\d+").split
-    dated = re.search(r"(?<!\d)20\d\d([-_/]|/month=)?[01]\d", path := target.as_posix())
-    root = target.parents[path.count("/", dated.start()) if dated else 0]
-    parts = split(name := target.relative_to(root).as_posix())
-    if style.format != "parquet" or len(parts) == 1 or target.name.startswith("."):
-        return []
-    series = (x.relative_to(root).as_posix() for x in root.glob("*".join(map(glob.escape, parts))))
-    earlier = (x for x in series if x < name and split(x) == parts)
-    with suppress(OSError, pa.ArrowInvalid):
-        if (before := max(earlier, default=None)) and guard.allows_path(root / before):
-            schemas = map(parquet.read_schema, (root / before, target))
-            old, new = ({field.name: str(field.type) for field in each} for each in schemas)
-            is_series = old.keys() == new.keys() or (dated and old.keys() & new.keys())
-            types = [(x, old.get(x, "missing"), new.get(x, "missing")) for x in old | new]
-            return [
-                f"Column {quoted(column)} is {b}, but {a} in {before}, so other programs may "
-                "misread the files together."
-                + f" {_SET_TYPE}" * ("missing" not in (a, b))
-                + ' In "sql", Exact decimals keeps decimals.'
-                * ("decimal" in a + b and "missing" not in (a, b))
-                for column, a, b in types
-                if is_series and a.replace("large_", "") != b.replace("large_", "")
-            ]
-    return []
-
-
-def _has_microseconds(column: pd.Series[Any]) -> bool:
-    if column.dtype.kind in "Mm" and isinstance(column.dtype, np.dtype):
-        return not column.dt.floor("ms").equals(column)
-    cells = column.dropna() if column.dtype.kind in "MO" else ()
-    return any(getattr(cell, "microsecond", 0) % 1000 for cell in cells)
-
-
-def _is_rounded(cell: Any) -> bool:
-    is_quotient = isinstance(cell, Decimal) and len(f"{cell:f}".partition(".")[2]) >= 12
-    return is_quotient and Decimal(str(float(cell))) != cell  # other long decimals become text
-
-
-def _stray_word_columns(frame: pd.DataFrame | None) -> list[str]:
-    """Return the numeric columns with words; one with only NULL or NA is text in its source."""
-    if frame is None:
-        return []
-    words = {name: frame[name].dropna().str.lower() for name in stray_word_columns(frame)}
-    return [
-        name
-        for name, x in words.items()
-        if not (x.isin(NULL_MARKERS) | x.str.contains(r"\d")).all()
-    ]
 
 
 def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
@@ -475,13 +276,9 @@ def _store(
         with opened(path) as database:
             return write_rows(frame, database, style.sheet, appends=style.appends)
     elif style.format == "excel":
-        mixed = _stray_word_columns(frame)
+        mixed = numeric_text_columns(frame)
         frame = frame.assign(**{name: numbers_beside_words(frame[name]) for name in mixed})
-        warnings = [
-            f"Column {quoted(name)} has words among numbers. Its numbers were written as numeric "
-            "cells, and the words as text."
-            for name in mixed
-        ]
+        warnings = []
         titles = sheet_titles(old)
         title = title_for(configured.sheet, titles)
         if title != configured.sheet:
@@ -542,7 +339,7 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
         except ValueError as error:
             raise TableError(f'{error}. Use to_python("flow").') from None
         source = Table(table, frame)
-        names = _stray_word_columns(frame)
+        names = numeric_text_columns(frame)
         table = source.assign({x: f"numbers_beside_words({source.column(x)})" for x in names})
         imports += _helpers.definitions(table)
         lines = [
