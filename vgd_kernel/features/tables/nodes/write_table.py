@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import os
 import time
 from collections.abc import Iterable, Sequence
 from functools import partial
@@ -69,10 +70,12 @@ class WriteTable(TableFileNode):
     the columns by name. With **Partition by**, **File** is a local folder of Parquet files, whose
     partitions are all replaced unless you append or **Keep other partitions**.
 
-    Strings that begin with `=`, `+`, `-` or `@` stay text: in CSV they get a leading apostrophe,
-    which *read table* removes. For Excel to display a CSV file's characters correctly, choose UTF-8
-    with BOM. In a workbook, times are local times without a zone. Parquet and Feather require a
-    single type per column.
+    In CSV, text that begins with `=`, `+`, `-` or `@` gets a leading apostrophe, so that a
+    spreadsheet does not run it as a formula; a lone `+` or `-` does not. The status counts these
+    cells, and *read table* removes the apostrophes. Turn off **Escape formulas** if another program
+    reads the file. For Excel to display a CSV file's characters correctly, choose UTF-8 with BOM.
+    In a workbook, times are local times without a zone. Parquet and Feather require a single type
+    per column.
 
     **Input**: a DataFrame or a list of rows in `payload`; `filename` if **File** is empty,
     unless that is the file which the table was read from.
@@ -113,6 +116,7 @@ class WriteTable(TableFileNode):
                 labels={".": "point: 1234.5", ",": "comma: 1234,5"}, when=AS_TEXT, half=True
             ),
             "encoding": hint(widget="guessed", labels=ENCODINGS, when=AS_TEXT),
+            "escapeFormulas": hint(),
             **S3_FORM,
         },
         tags=(
@@ -160,6 +164,12 @@ class WriteTable(TableFileNode):
         title="Keep other partitions",
         description="Replace only the partitions that get new rows.",
     )
+    escape_formulas: bool = Field(
+        default=True,
+        alias="escapeFormulas",
+        title="Escape formulas",
+        description="In CSV, put an apostrophe before text that a spreadsheet would run.",
+    )
 
     def file_style(self) -> Style:
         """Return its fields as the writer takes them."""
@@ -181,7 +191,13 @@ class WriteTable(TableFileNode):
             self.append,
             keys,
             self.keep_partitions,
+            self.escape_formulas,
         )
+
+    def status_text(self, rows: int, escaped: int) -> str:
+        """Return the status for the numbers of written rows and escaped cells."""
+        text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
+        return f"{text}, {counted(escaped, 'cell')} escaped" if escaped else text
 
     def writes_workbook(self) -> bool:
         return bool(self.path) and self.file_style().of(self.path).format == "excel"
@@ -242,10 +258,11 @@ class WriteTable(TableFileNode):
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
         appends, notes, reported = Appends(ctx), set[str](), set[str]()
 
-        def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, list[str] | None]:
+        def store(msg: Message, name: str, once: SaveOnce) -> tuple[int, int, list[str] | None]:
+            """Return the numbers of rows and escaped cells, and the result of ``once``."""
             from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
             from vgd_kernel.features.tables.nodes._formats.write_losses import change_notes
-            from vgd_kernel.features.tables.nodes._formats.writing import write
+            from vgd_kernel.features.tables.nodes._formats.writing import count_escaped, write
             from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_stored
 
             if not name:
@@ -254,16 +271,19 @@ class WriteTable(TableFileNode):
             if is_blank(frame) or is_named(frame):
                 frame = self._for_empty_list(frame, name, is_miswired=is_from_sql_change(ctx, msg))
                 if frame is None:
-                    return 0, []
+                    return 0, 0, []
             options = Options(storage=self.storage(), guard=guard_of(ctx.service))
-            notes.update(change_notes(frame, self.file_style().of(name).format))
+            style = self.file_style().of(name)
+            notes.update(change_notes(frame, style.format))
+            has_header = not (self.append and os.path.isfile(Path(name).expanduser()))  # noqa: PTH113 - never raises
+            escaped = count_escaped(frame, style, has_header=has_header)
             save = partial(write, frame, name, self.file_style(), publishing, options)
             if self.partition_by:
                 save = partial(write_partitions, [frame], *save.args[1:])
             if "://" in name or self.append or self.partition_by:
-                return len(frame), once(frame, save)
+                return len(frame), escaped, once(frame, save)
             reuse = partial(reuse_of(ctx, self), inputs=frame, writes=Path(name).expanduser())
-            return len(frame), once(frame, lambda: reuse(save))
+            return len(frame), escaped, once(frame, lambda: reuse(save))
 
         async def work(msg: Message) -> Message:
             name, began_s = self.file_name(ctx, msg), time.perf_counter()
@@ -273,7 +293,9 @@ class WriteTable(TableFileNode):
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
                 with numbered_by(input_jumps(ctx, msg)):
-                    rows, warnings = await asyncio.to_thread(store, msg, locate(name), once)
+                    rows, escaped, warnings = await asyncio.to_thread(
+                        store, msg, locate(name), once
+                    )
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])
                 raise
@@ -282,7 +304,7 @@ class WriteTable(TableFileNode):
                 ctx.log(note, level="info")
             if not rows and has_no_sql_result(msg):
                 ctx.log(_NO_RESULT, level="warn")
-            text = f"{counted(rows, 'row')} {'appended' if self.append else 'written'}"
+            text = self.status_text(rows, escaped)
             if warnings is None:
                 text += " in an earlier attempt"
             if warnings:

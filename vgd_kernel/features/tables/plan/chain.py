@@ -240,22 +240,20 @@ class Link:
         path = locator(ctx, "write")(name)
         publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
 
-        guard, warnings, notes = guard_of(ctx.service), list[str](), list[str]()
+        guard = guard_of(ctx.service)
 
-        def stream(work: Work) -> int | None:
+        def stream(work: Work) -> sinks.Written | None:
             with (
                 contextlib.suppress(NotLowered),
                 table.spooled(work, lambda x: x.drop(hidden())) as result,
             ):
                 if result is not None:
-                    rows, warnings[:], notes[:] = sinks.stream(
-                        result, path, style, publishing, work, guard
-                    )
-                    table.count(rows)
-                    return rows
+                    written = sinks.stream(result, path, style, publishing, work, guard)
+                    table.count(written[0])
+                    return written
             return None
 
-        def stream_or_reuse(work: Work) -> int | None:
+        def stream_or_reuse(work: Work) -> sinks.Written | None:
             if style.partition_by:
                 return stream(work)
             return self._reused(table, partial(stream, work), Path(path).expanduser())
@@ -266,14 +264,15 @@ class Link:
         elif sinks.can_stream(path, style, table.query.sample):
             await load_sources(ctx, Path(path), self._settings)
             try:
-                rows, reason = await _in_thread(ctx, self._settings, stream_or_reuse), ""
+                written, reason = await _in_thread(ctx, self._settings, stream_or_reuse), ""
             finally:
                 _report(table, msg)
-            if rows is not None:
+            if written is not None:
+                rows, escaped, warnings, notes = written
                 for note in notes:
                     ctx.log(note, level="info")
                 add_warnings(msg, warnings)
-                show_result(ctx, f"{counted(rows, 'row')} written", warnings, self._began_s)
+                show_result(ctx, node.status_text(rows, escaped), warnings, self._began_s)
                 msg["filename"] = path if limits_of(ctx.service).file_folder else name
                 if not ctx.may_defer:  # the flow was edited meanwhile
                     msg["payload"] = await self._computed(table, msg)

@@ -21,7 +21,7 @@ from vgd_kernel.features.tables.nodes._formats.write_losses import (
     losses,
     merged_blanks,
 )
-from vgd_kernel.features.tables.nodes._formats.writing import Style
+from vgd_kernel.features.tables.nodes._formats.writing import Style, count_escaped
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import has_parts
 from vgd_kernel.features.tables.plan.query_resources import Work
@@ -29,6 +29,9 @@ from vgd_kernel.features.tables.plan.table import Spooled
 from vgd_kernel.model.security.guard import Guard
 
 BATCH_CELLS = 1_000_000
+
+Written = tuple[int, int, list[str], list[str]]
+"""The numbers of rows and of escaped cells, the warnings and the notes."""
 
 
 def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
@@ -49,20 +52,24 @@ def can_stream(name: str, style: Style, sample: pd.DataFrame) -> bool:
 
 def stream(
     result: Spooled, name: str, style: Style, publishing: Publishing, work: Work, guard: Guard
-) -> tuple[int, list[str], list[str]]:
-    """Write a file atomically, or partitions; return the number of rows, warnings and notes.
+) -> Written:
+    """Write a file atomically, or partitions.
 
     Raises:
         TableError: It cannot be written; the file is unchanged.
     """
     style, total, target = style.of(name), result.rows(), Path(name).expanduser()
     warnings, notes = list[str](), set[str]()
+    escaped = 0
 
     def batches(activity: str) -> Iterator[pd.DataFrame]:
+        nonlocal escaped
         done, blank_cells = 0, set[tuple[str, str | None]]()
         for batch in result.batches(max(1, BATCH_CELLS // len(result.dtypes))):
             work.progress(f"{activity}: {done / max(1, total):.0%}")
-            notes.update(change_notes(batch, style.format))
+            if activity == "writing":
+                notes.update(change_notes(batch, style.format))
+                escaped += count_escaped(batch, style, has_header=not done)
             blank_cells.update(blanks(batch, style.format))
             if (done := done + len(batch)) == total and len(batch):
                 warnings[:] = [*losses(batch, style.format), *merged_blanks(blank_cells)]
@@ -71,11 +78,8 @@ def stream(
 
     if style.partition_by:
         options = Options(guard=guard)
-        return (
-            total,
-            write_partitions(batches("writing"), name, style, publishing, options),
-            sorted(notes),
-        )
+        lost = write_partitions(batches("writing"), name, style, publishing, options)
+        return total, escaped, lost, sorted(notes)
     try:
         with publishing.replacing(target) as path:
             if style.format == "jsonl":
@@ -89,7 +93,7 @@ def stream(
     except (OSError, ValueError, pa.ArrowException) as error:
         reason = getattr(error, "strerror", None) or error
         raise TableError(f"Could not write {name}: {reason}.") from error
-    return total, warnings, sorted(notes)
+    return total, escaped, warnings, sorted(notes)
 
 
 def _deciding_rows(batches: Iterable[pd.DataFrame]) -> pd.DataFrame:
@@ -115,7 +119,8 @@ def _write_csv(
     deciding: pd.DataFrame, batches: Iterable[pd.DataFrame], path: Path, style: Style
 ) -> None:
     def text(frame: pd.DataFrame) -> str:
-        return str(for_csv(frame, style.decimal).to_csv(**style.arguments()))
+        cells = for_csv(frame, style.decimal, escape_formulas=style.escapes_formulas)
+        return str(cells.to_csv(**style.arguments()))
 
     skipped = len(text(deciding))
     with path.open("w", encoding=style.encoding, newline="") as file:

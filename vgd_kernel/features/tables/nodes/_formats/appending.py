@@ -38,7 +38,9 @@ _COMMA_NUMBER = re.compile(r"[;\n]-?\d+,\d+(?![^;\r\n])")
 _SAMPLE_ROWS = 1000
 
 
-def append(frame: pd.DataFrame, old: Path, path: Path, options: Options) -> list[str]:
+def append(
+    frame: pd.DataFrame, old: Path, path: Path, options: Options, *, escape_formulas: bool
+) -> list[str]:
     """Write the old file with further rows to `path`; return warnings.
 
     Raises:
@@ -49,7 +51,7 @@ def append(frame: pd.DataFrame, old: Path, path: Path, options: Options) -> list
     with get_handle(old, "rb", compression="infer", is_text=False) as file:
         data = file.handle.read()
     if options.format == "csv":
-        return _append_csv(frame, data, path, options)
+        return _append_csv(frame, data, path, options, escape_formulas=escape_formulas)
     text = data.decode("utf-8-sig").rstrip()
     if options.format == "jsonl" and not text.startswith("["):
         text += "\n" * bool(text) + json_text(frame, lines=True)
@@ -187,7 +189,9 @@ def _concatenate(before: pd.DataFrame, frame: pd.DataFrame) -> pd.DataFrame:
     return both
 
 
-def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) -> list[str]:
+def _append_csv(
+    frame: pd.DataFrame, data: bytes, path: Path, options: Options, *, escape_formulas: bool
+) -> list[str]:
     """Add rows with the separator, decimal mark, encoding and line ends of the file."""
     options = replace(options, most_rows=_SAMPLE_ROWS)
     reading = read_table(data, options)
@@ -201,7 +205,7 @@ def _append_csv(frame: pd.DataFrame, data: bytes, path: Path, options: Options) 
         decimal = "," if has_commas else "."
     end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
     text += end * (not text.endswith(("\n", "\r")))
-    text += for_csv(frame, decimal).to_csv(
+    text += for_csv(frame, decimal, escape_formulas=escape_formulas).to_csv(
         sep=guesses["separator"], decimal=decimal, lineterminator=end, header=False, index=False
     )
     write_text(text, path, guesses["encoding"])

@@ -27,11 +27,14 @@ from vgd_kernel.features.tables.stored_times import (
     with_stored_time_format,
 )
 
-FORMULA = r"^('*[=+\-@\t\r])"
+FORMULA = r"^('+[=+\-@\t\r]|[=@\t\r]|[+\-][\s\S])"
 """Matches the start of a cell that a spreadsheet would evaluate (OWASP, "CSV Injection"), or that
-is already escaped. It is prefixed with an apostrophe, which *read table* removes."""
+is already escaped. It is prefixed with an apostrophe, which *read table* removes. A lone sign is no
+formula. Arrow runs this pattern too, and has no lookahead."""
 
 GUARD = r"'\1"
+
+NUMBER_KINDS = ("decimal", "floating", "integer", "mixed-integer-float")
 
 EXCEL_ROWS = 1_048_575
 EXCEL_COLUMNS = 16_384
@@ -78,8 +81,22 @@ def cells_of(column: pd.Series) -> list[Any]:
     return list(column.astype(object).where(column.notna(), None))
 
 
-def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
-    """Return a table in which no text is a formula, and durations are hours."""
+def formula_count(column: pd.Series) -> int:
+    """Return the number of cells that a CSV file escapes; negative numbers are none of them."""
+    if column.dtype.kind not in "OU":
+        return 0
+    kind = pd.api.types.infer_dtype(getattr(column.dtype, "categories", column))
+    if kind in NUMBER_KINDS or kind.startswith(("bytes", "timedelta")):
+        return 0
+    if kind in ("mixed", "mixed-integer"):
+        column = spell_cells(column)
+    return int(column.astype("string").str.match(FORMULA).sum())
+
+
+def for_csv(
+    frame: pd.DataFrame, decimal: str = ".", *, escape_formulas: bool = True
+) -> pd.DataFrame:
+    """Return a table in which durations are hours and, by default, no text is a formula."""
     frame = as_objects(plain(frame))
     for name, column in frame.items():
         if column.dtype.kind in ("iuf" if decimal == "." else "iu"):
@@ -89,15 +106,13 @@ def for_csv(frame: pd.DataFrame, decimal: str = ".") -> pd.DataFrame:
             frame[name] = column = spell_cells(column)
         if kind.startswith("timedelta"):
             frame[name] = column.map(duration_text, na_action="ignore")
-        elif kind in ("decimal", "floating", "integer", "mixed-integer-float"):
+        elif kind in NUMBER_KINDS:
             if decimal != "." and column.dtype not in ("float64", "int64"):
                 frame[name] = column.astype("string").str.replace(".", decimal)
-        elif (
-            kind != "bytes"
-            and column.dtype.kind in "OU"
-            and column.astype("string").str.match(FORMULA).any()
-        ):
+        elif escape_formulas and formula_count(column):
             frame[name] = column.astype("string").str.replace(FORMULA, GUARD, regex=True)
+    if not escape_formulas:
+        return frame
     return frame.set_axis(frame.columns.astype(str).str.replace(FORMULA, GUARD, regex=True), axis=1)
 
 

@@ -11,7 +11,7 @@ import zipfile
 from bisect import bisect_left
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager, suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -35,6 +35,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 )
 from vgd_kernel.features.tables.nodes._formats.script_writing import (
     for_csv,
+    formula_count,
     json_text,
     plain,
     refuse_other_sheets,
@@ -86,12 +87,14 @@ class Style:
     appends: bool = False
     partition_by: tuple[str, ...] = ()
     keeps_partitions: bool = False
+    escapes_formulas: bool = True
 
     def of(self, name: str) -> Style:
         """Return the settings with defaults filled in for a file name.
 
         Raises:
-            TableError: The extension does not identify a supported format.
+            TableError: The extension does not identify a supported format, or a setting has no
+                effect in the format.
         """
         suffix = suffix_of(name)
         format = self.format or SUFFIXES.get(suffix, "parquet" if self.partition_by else "")
@@ -100,17 +103,20 @@ class Style:
                 f"{without_secrets(name)} has an unsupported file extension. Use .csv, .tsv, "
                 ".xlsx, .parquet, .feather, .json, .jsonl or .sqlite."
             )
+        if not self.escapes_formulas and format != "csv":
+            raise TableError(
+                f'"Escape formulas" applies only to CSV files, and {without_secrets(name)} is not '
+                "one. Leave it on: other formats store text unchanged.",
+                field="escapeFormulas",
+            )
         usual = "\t" if suffix in (".tsv", ".tab") else ";" if self.decimal == "," else ","
         sheet = self.sheet or ("Sheet1" if format == "excel" else Path(name).stem)
-        return Style(
-            format,
-            self.separator or usual,
-            self.decimal,
-            self.encoding or "utf-8",
-            sheet,
-            self.appends,
-            self.partition_by,
-            self.keeps_partitions,
+        return replace(
+            self,
+            format=format,
+            separator=self.separator or usual,
+            encoding=self.encoding or "utf-8",
+            sheet=sheet,
         )
 
     def arguments(self) -> dict[str, Any]:
@@ -181,6 +187,17 @@ def write(
         if isinstance(error, pa.ArrowNotImplementedError) and style.format == "parquet":
             reason = next(_parquet_type_errors(frame), reason)
         raise TableError(f"Could not write {shown}: {reason}.") from error
+
+
+def count_escaped(frame: pd.DataFrame, style: Style, *, has_header: bool) -> int:
+    """Return how many of a table's cells get an apostrophe; ``style`` has its defaults."""
+    if style.format != "csv" or not style.escapes_formulas:
+        return 0
+    frame = plain(frame).drop(columns=list(style.partition_by), errors="ignore")
+    count = sum(formula_count(column) for _, column in arrow_columns.as_objects(frame).items())
+    if has_header:
+        count += formula_count(frame.columns.to_series())
+    return count
 
 
 def _parquet_type_errors(frame: pd.DataFrame) -> Iterator[str]:
@@ -299,9 +316,10 @@ def _store(
     elif exists and style.appends:
         decimal = style.decimal.strip(".")  # the point is the default, so the file may differ
         known = Options(style.format, configured.encoding, configured.separator, decimal=decimal)
-        return append(frame, old, path, known)
+        return append(frame, old, path, known, escape_formulas=style.escapes_formulas)
     elif style.format == "csv":
-        for_csv(frame, style.decimal).to_csv(path, **style.arguments())
+        cells = for_csv(frame, style.decimal, escape_formulas=style.escapes_formulas)
+        cells.to_csv(path, **style.arguments())
     elif style.format in ("json", "jsonl"):
         write_text(json_text(frame, lines=style.format == "jsonl"), path)
     else:
@@ -347,8 +365,11 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
             f"write_workbook({table}, {path}, {sheet})",
         ]
     elif style.format == "csv":
-        decimal = ', ","' * (style.decimal == ",")
-        lines = [f"for_csv({table}{decimal}).to_csv({path}{arguments})"]
+        if style.decimal == ",":
+            table += ', ","'
+        if not style.escapes_formulas:
+            table += ", escape_formulas=False"
+        lines = [f"for_csv({table}).to_csv({path}{arguments})"]
     elif style.format in ("json", "jsonl"):
         lines = [f"write_text(json_text({table}, lines={style.format == 'jsonl'}), {path})"]
     else:
