@@ -94,7 +94,7 @@ def test_durations_in_sqlite_keep_their_meaning_or_warn():
     assert "seconds" in read_table("a.sqlite", Options()).notes[0]
     for options in (Options(keeps_types=True), Options(types={"w": "duration"})):
         assert read_table("a.sqlite", options).frame["w"].tolist() == spans
-    assert "cannot add up" in outcome(source(w=spans), "b.sqlite")[1]
+    assert "written as text" in outcome(source(w=spans), "b.sqlite")[1]
 
 
 def visits():

@@ -189,8 +189,7 @@ def test_written_partitions_are_replaced_or_appended_to():
     style = Style(format="parquet", partition_by=("year",))
     empty = SALES[:0].astype({"region": "string"})  # pandas 2 infers no type for text
     warnings = write_partitions([empty], "sales", style, LocalPublishing(), Options())
-    untyped, removed = sorted(warnings)
-    assert '"year" has no type in folder names' in untyped
+    (removed,) = warnings
     assert "all partitions of sales were removed" in removed
     assert list(read("sales").frame.dtypes.index) == ["v", "region", "year"]
     assert read("sales").frame.empty

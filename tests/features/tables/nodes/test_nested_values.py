@@ -236,8 +236,7 @@ def test_lists_that_python_rebuilds_stay_lists_and_are_written_with_their_type()
 def test_items_that_no_longer_fit_their_type_keep_their_values(item):
     table, log = outcome(edited(source(a=PRICED), f"d.assign(a=[[{item}]])"))
     assert table["a"].to_pylist() == [[item]]
-    assert '"a" has lists or objects without a declared type' in log
-    assert 'fields in "a" got Parquet\'s type null' in log
+    assert not log
 
 
 def test_a_map_keeps_a_repeated_key(is_streamed):

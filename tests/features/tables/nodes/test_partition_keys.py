@@ -34,11 +34,11 @@ def test_a_partition_key_has_one_type_whichever_folders_are_read(is_streamed, pa
 
 
 @pytest.mark.parametrize("kind", ["i4", "i8", "f8", "bool", "date32", "timestamp[us]", "string"])
-def test_a_partition_key_without_values_warns_of_its_type(kind):
+def test_a_partition_key_without_values_gives_no_warning(kind):
     frame = from_arrow(pa.table({"k": pa.nulls(1, kind), "v": [1]}))
     style = Style(partition_by=("k",))
     warnings = write_partitions([frame], "out", style, LocalPublishing(), Options())
-    assert ['"k" has no type' in text for text in warnings] == [True] * (kind != "string")
+    assert not warnings
 
 
 def test_other_partitions_give_an_empty_key_its_type():

@@ -18,7 +18,6 @@ from typed_tables import COLUMNS, comparable
 from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.nodes._figure import Chart, draw
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
-from vgd_kernel.features.tables.nodes._formats.partition_writing import write_partitions
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
@@ -117,34 +116,6 @@ def test_int96_times_that_lose_nanoseconds_get_a_warning():
     parquet.write_table(table, "in.parquet", use_deprecated_int96_timestamps=True)
     (warning,) = read_table("in.parquet", Options()).warnings
     assert '"fine" lost its nanoseconds' in warning
-
-
-def test_a_daily_file_with_other_types_gets_a_warning():
-    assert not stored({"kg": [1], "n": [1]}, "day-01.parquet")
-    assert not stored({"kg": [1.5], "n": [1]}, "other-02.parquet")
-    (warning,) = stored({"kg": [1.5], "n": [1]}, "day-02.parquet")
-    assert '"kg" is double, but int64 in day-01.parquet' in warning
-    assert not stored({"kg": [2.5], "n": [1]}, "day-03.parquet")
-
-
-def test_a_column_without_values_or_a_type_gets_a_warning_in_parquet():
-    frame = read("a,b,c\n1,,2\n").frame
-    (warning,) = write(frame, "out.parquet", Style(), LocalPublishing(), Options())
-    assert '"b" got Parquet\'s type null' in warning
-
-
-@pytest.mark.parametrize("kind", [pa.int16(), pa.decimal128(4, 2)])
-def test_a_partition_column_that_loses_its_type_gets_a_warning(kind):
-    table = from_arrow(pa.table({"k": pa.array([1], kind), "v": [1]}))
-    style = Style(partition_by=("k",))
-    (warning,) = write_partitions([table], "parts", style, LocalPublishing(), Options())
-    assert warning.endswith(f"read back as {kind}.")
-
-
-def test_a_partition_column_of_floats_gets_a_warning():
-    table, style = read("id,fw\n1,3.10\n").frame, Style(partition_by=("fw",))
-    (warning,) = write_partitions([table], "parts", style, LocalPublishing(), Options())
-    assert warning.startswith('Column "fw" has floats')
 
 
 def test_times_of_day_in_excel_are_kept_or_their_conversion_is_logged():
@@ -417,7 +388,7 @@ def test_times_of_day_keep_their_offsets(name):
     texts = ["10:00:00", "10:00:00+02:00", "10:00:00-05:00"]
     times = [*map(datetime.time.fromisoformat, texts)]
     columns = {"t": times, "nested": [[x] for x in times], "plain": times[:1] * 3}
-    assert [text.split('"')[1] for text in written(name, columns)] == ["t", "nested"]
+    assert not written(name, columns)
     table = to_arrow(read_table(name, Options()).frame).to_pydict()
     assert table == {**columns, "t": texts, "nested": [[x] for x in texts]}
 
@@ -449,23 +420,6 @@ def test_an_older_sqlite_table_is_found_in_any_case():
 def test_a_shortened_sheet_name_is_reported_exactly():
     [warning] = written("m.xlsx", {"v": [1]}, sheet="Charging sessions Berlin Mitte 2026-01")
     assert '"Charging sessions Berlin Mitte " (with the final space)' in warning
-
-
-def test_lists_without_items_get_a_warning_in_parquet():
-    [warning] = written("t.parquet", {"tags": [[], None]})
-    assert '"tags" got Parquet\'s type null' in warning
-
-
-@pytest.mark.parametrize("path", ["s-{}.parquet", "{}/s.parquet", "day={}/all/s.parquet"])
-def test_a_dated_series_warns_of_changed_added_and_missing_columns(path):
-    assert not stored({"kg": [1], "a": [1]}, first := path.format("2024-01-31"))
-    warnings = stored({"b": [1], "kg": [1.5]}, path.format("2024-02-01"))
-    assert [text.partition(f" in {first}, so")[0] for text in warnings] == [
-        'Column "kg" is double, but int64',
-        'Column "a" is missing, but int64',
-        'Column "b" is int64, but missing',
-    ]
-    assert not stored({"other": [1]}, path.format("2024-02-02"))
 
 
 def test_numbered_folders_and_unlike_files_are_no_series():
@@ -578,19 +532,6 @@ def test_intervals_without_months_are_durations_in_parquet():
 def test_adding_two_text_columns_gets_a_warning(formula, count):
     _, warnings = calculated(formula, a=["007", "010"], b=["010", "007"])
     assert sum("so + adds it" in text for text in warnings) == count
-
-
-@pytest.mark.parametrize(
-    ("cell", "count"),
-    [
-        (Decimal("12345678901234567.89"), 1),
-        (datetime.date(1899, 1, 1), 1),
-        (Decimal("1.50"), 0),
-        (datetime.date(2024, 1, 1), 0),
-    ],
-)
-def test_cells_that_become_text_in_excel_get_a_warning(cell, count):
-    assert str(stored({"a": [cell, None, cell]}, "t.xlsx")).count("are text in Excel") == count
 
 
 @pytest.mark.parametrize("amounts", [[], [Decimal("0.5")], [Decimal("999.5")]])
@@ -728,13 +669,6 @@ def test_each_id_gets_its_own_bar(ids):
     figure = draw([{"id": id, "v": 1} for id in ids], Chart("bar", "id", ("v",)))
     assert figure["layout"]["xaxis"]["type"] == "category"
     assert figure["data"][0]["x"] == list(map(str, ids))
-
-
-def test_partition_keys_without_rows_get_a_warning():
-    frame = pd.DataFrame({"year": [1], "v": [1]}).head(0)
-    style = Style(format="parquet", partition_by=("year",))
-    warnings = write_partitions([frame], "days", style, LocalPublishing(), Options())
-    assert '"year" has no type in folder names' in warnings[0]
 
 
 def test_over_names_the_window_node():

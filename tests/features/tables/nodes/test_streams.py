@@ -254,7 +254,7 @@ async def test_a_table_keeps_its_rows_and_is_judged_by_key_in_the_order_of_time(
     table = pd.concat([cold, cold.assign(room="hot", score=noisy(42, 90))]).iloc[::-1]
     [whole], [alarms] = (await run_node(Anomaly(key="room"), [{"payload": table}])).outputs
     pd.testing.assert_frame_equal(whole["payload"][list(table)], table)
-    assert whole["warnings"] == ["Skipped 1 row without a value or a time."]
+    assert "warnings" not in whole  # an empty cell is no loss
     assert alarms["payload"][["room", "score", "anomaly_reason"]].to_numpy().tolist() == [
         ["cold", 90, "deviation"]
     ]

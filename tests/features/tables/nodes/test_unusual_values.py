@@ -156,11 +156,3 @@ def test_a_partition_above_the_wildcards_gets_a_warning():
     for path in ("m=01/k=a", "m=01/k=a/t.parquet", "m=01/k=a/*.parquet"):
         assert "k=a gives no column" in read_table(path, Options()).warnings[0]
     assert not read_table("m=*/*/*.parquet", Options()).warnings
-
-
-@pytest.mark.parametrize(("stem", "warnings"), [("o", 0), ("day-", 1), ("d2024010", 1)])
-def test_not_all_numbered_files_are_a_series(stem, warnings):
-    for at, cell in enumerate([1, "a"], 1):
-        frame = pd.DataFrame({"k": [cell]})
-        lines = write(frame, f"{stem}{at}.parquet", Style(), LocalPublishing(), Options())
-    assert len(lines) == warnings

@@ -39,7 +39,7 @@ _SAMPLE_ROWS = 1000
 
 
 def append(
-    frame: pd.DataFrame, old: Path, path: Path, options: Options, *, escape_formulas: bool
+    frame: pd.DataFrame, old: Path, path: Path, options: Options, *, escape_formulas: bool = True
 ) -> list[str]:
     """Write the old file with further rows to `path`; return warnings.
 

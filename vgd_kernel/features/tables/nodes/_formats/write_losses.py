@@ -85,7 +85,7 @@ def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     else:
         text_columns = [name for name in frame.columns if _becomes_text(frame[name], format)]
     for name in text_columns:
-        yield f"Column {quoted(name)} has values without a type in this format, so they are text."
+        yield f"Column {quoted(name)} was written as text where the format has no type for it."
     if format == "excel":
         for name in numeric_text_columns(frame):
             yield f"The numbers in text column {quoted(name)} were written as numeric cells."
