@@ -917,8 +917,11 @@ class BaseFlow(FlowDocument):
 
         self.settle()
         problems = self._refuse_invalid(document, strict=strict)
+        printed = self._outputs.printed_warnings()
         if mode == "job":
-            log_problems(self.name, problems, codes=("config", "missing-target", "unreachable"))
+            log_problems(
+                self.name, problems, printed, codes=("config", "missing-target", "unreachable")
+            )
         job_flows.note_used(self)
         self.stop()
         cell_runs.stop_replaced(self._cell, self.name)
@@ -938,6 +941,7 @@ class BaseFlow(FlowDocument):
             keep_data=keep_data,
             services=services,
             mode=mode,
+            _printed=printed,
         )
         self._run.document._aliases = self._aliases
         self._outputs.started(self._run)
@@ -1149,6 +1153,7 @@ class BaseFlow(FlowDocument):
             part=("to", node),
             file=self.anchor_file(),
             services={Variables: self._variables},
+            _printed=self._outputs.printed_warnings(),
         ) as run:
             run.press_starts(node)
             if not run.wait(timeout_s):

@@ -57,10 +57,11 @@ from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
 from vgd_kernel.notebook.run_errors import run_failed, with_traceback_of
 from vgd_kernel.notebook.run_warnings import (
+    PrintedWarnings,
     WarningPrinter,
     is_step_warning,
     log_check_warnings,
-    print_failures,
+    print_for_script,
 )
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData
@@ -140,6 +141,7 @@ class LiveRun(ExtendedRun):
         self._on_stop: Callable[[], None] | None = None
         self._tapped: dict[str | None, BoundedBuffer[Message]] = {}
         self._warned_of_limit: set[str | None] = set()
+        self._printed = PrintedWarnings()
         self._listeners: list[tuple[str | None, Listener]] = []
         self._errors: dict[str, BaseException] = {}  # the first uncaught one of each node
         self._keeps_last_frame = False
@@ -165,6 +167,7 @@ class LiveRun(ExtendedRun):
         keep_data: bool | None = None,
         services: Mapping[type, Any] | None = None,
         mode: Mode = "live",
+        _printed: PrintedWarnings | None = None,
     ) -> LiveRun:
         """Start a copy of a document on the engine's thread; see `Flow.run`.
 
@@ -240,14 +243,15 @@ class LiveRun(ExtendedRun):
         if path is not None:
             _BY_STATE_FILE[path] = run
         run.part, run._registry, run._pins, run._errors = part, types, pins, errors
+        run._printed = _printed or run._printed
         if mode == "job":  # the caller gets its failures and warnings from `_run_to_end`
             if history is not None:
                 history.must_run = part is None
         elif history is not None and part is None:
             job_flows.register(run, history)
         if notebook_shell() is None and mode != "job":
-            engine_loop().call(print_failures, run.engine)
-            log_check_warnings(name, frozen, types)
+            engine_loop().call(print_for_script, run.engine, events, run._printed)
+            log_check_warnings(name, frozen, types, run._printed)
         try:
             engine_loop().wait(run.engine.wait_listening())
         except BaseException:  # after an interrupt, the caller has no run to stop
@@ -269,7 +273,7 @@ class LiveRun(ExtendedRun):
         Raises:
             RunFailedError: A step has failed, or the run did not finish.
         """
-        run, printer = self._run, WarningPrinter(self._run)
+        run, printer = self._run, WarningPrinter(self._run, self._printed)
 
         async def finish() -> list[Failure]:
             for event in tuple(self._events):

@@ -21,10 +21,12 @@ from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.runtime.reuse import Results
 from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import node_values
+from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.live_run import IDLE_WAIT_S, LiveRun
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
+from vgd_kernel.notebook.run_warnings import PrintedWarnings
 from vgd_kernel.notebook.upstream_steps import EarlierResult, UpstreamSteps, plan_upstream_steps
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData
@@ -43,6 +45,11 @@ class FlowOutputs:
         self._ran_as: dict[str, FlowDocument] = {}  # by node: the flow at the time of its result
         self._last_steps: LiveRun | None = None  # if it is newer than the flow's last run
         self._errors: dict[str, BaseException] = {}
+        self._printed = PrintedWarnings()
+
+    def printed_warnings(self) -> PrintedWarnings:
+        """Return the warnings that a new run does not repeat. A notebook's cell shows its own."""
+        return self._printed if notebook_shell() is None else PrintedWarnings()
 
     @property
     def ran(self) -> Collection[str]:
@@ -182,6 +189,7 @@ class FlowOutputs:
                 Results: self._reusable_results(),
             },
             mode="job",
+            _printed=self.printed_warnings(),
         )
         try:
             run._run_to_end(None if timeout_s == IDLE_WAIT_S else to_seconds(timeout_s))

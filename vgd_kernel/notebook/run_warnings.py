@@ -19,16 +19,37 @@ logger = logging.getLogger("vgd_kernel.notebook.live_run")  # programs filter by
 MAX_WARNINGS = 20
 """The number of different warnings that are printed for one node."""
 
+MAX_REMEMBERED = 1000
+"""The number of a flow's latest warnings that its later runs do not print again."""
+
+
+class PrintedWarnings:
+    """The warnings that the runs of one flow have printed in a script."""
+
+    def __init__(self) -> None:
+        self._hashes: deque[int] = deque(maxlen=MAX_REMEMBERED)  # a text may be large
+
+    def print_once(self, flow_name: str, text: str) -> None:
+        """Log a warning, which goes to standard error unless the program configures logging."""
+        if hash(text) not in self._hashes:
+            self._hashes.append(hash(text))
+            _print(flow_name, text)
+
+
+def _print(flow_name: str, text: str) -> None:
+    logger.warning('Warning in flow "%s": %s', flow_name or "flow", text)
+
 
 class WarningPrinter:
-    """Prints each warning of a run once.
+    """Prints each warning of a run once, up to `MAX_WARNINGS` for each node.
 
-    It collects them on the engine's thread and prints them on the caller's, so that they appear
-    below the cell that waits for the run.
+    It collects them on the engine's thread. A caller that waits for the run flushes them on its
+    own, so that they appear below its cell.
     """
 
-    def __init__(self, run: Run) -> None:
-        self._flow_name = run.options.name or "flow"
+    def __init__(self, run: Run, printed: PrintedWarnings) -> None:
+        self._printed = printed
+        self._flow_name = run.options.name
         self._folder = run.options.folder
         self._seen: dict[str, set[str]] = {}
         self._pending: deque[str] = deque()
@@ -50,21 +71,29 @@ class WarningPrinter:
 
     def flush(self) -> None:
         while self._pending:
-            logger.warning('Warning in flow "%s": %s', self._flow_name, self._pending.popleft())
+            self._printed.print_once(self._flow_name, self._pending.popleft())
 
 
-def log_check_warnings(name: str, document: FlowDocument, registry: Registry) -> None:
+def log_check_warnings(
+    name: str, document: FlowDocument, registry: Registry, printed: PrintedWarnings
+) -> None:
     """Log the warnings of `Flow.check` about a pipeline's settings and wires, as a job does."""
     kinds = (registry.get(str(entry["type"])) for entry in document)
     if any(kind is not None and kind.spec.step for kind in kinds):
-        log_problems(name, check_flow(document, registry), codes=["config"])
+        log_problems(name, check_flow(document, registry), printed, codes=["config"])
 
 
-def log_problems(name: str, problems: Iterable[Problem], *, codes: Collection[ProblemCode]) -> None:
+def log_problems(
+    name: str,
+    problems: Iterable[Problem],
+    printed: PrintedWarnings,
+    *,
+    codes: Collection[ProblemCode],
+) -> None:
     """Log the warnings with these codes among a flow's problems."""
     for problem in problems:
         if problem.severity == "warning" and problem.code in codes:
-            logger.warning('Warning in flow "%s": %s', name or "flow", problem)
+            printed.print_once(name, str(problem))
 
 
 def is_step_warning(run: Run, record: LogRecord) -> bool:
@@ -73,31 +102,31 @@ def is_step_warning(run: Run, record: LogRecord) -> bool:
     return bool(plan and plan.config and plan.config.spec.step)
 
 
-def print_failures(run: Run) -> None:
-    """Log a warning for each skipped node now, and later for a node's first unhandled error.
+def print_for_script(run: Run, earlier: Iterable[Event], printed: PrintedWarnings) -> None:
+    """Print a live run's skipped nodes, its warnings and each node's first unhandled error.
 
-    A script has no canvas or cell output to show them.
-
-    The warnings of workflow steps, such as a misspelled parameter, are logged too. Python prints
-    them to standard error unless the program has configured logging.
+    A script has no canvas or cell output to show them. ``earlier`` has the run's events so far.
     """
-
-    def warn(failure: Failure) -> None:
-        logger.warning('Warning in flow "%s": %s', run.options.name or "flow", failure.text)
+    printer = WarningPrinter(run, printed)
 
     def observe(event: Event) -> None:
-        if isinstance(event, LogRecord) and (
-            run.unhandled.records.get(event.node) is event or is_step_warning(run, event)
-        ):
-            warn(Failure.of_error(event))
+        if not isinstance(event, LogRecord):
+            return
+        if run.unhandled.records.get(event.node) is event:
+            _print(run.options.name, Failure.of_error(event).text)
+        printer.observe(event)
+        printer.flush()
 
     def warn_if_busy() -> None:
         if run.is_batch and not run.is_idle:
             text = "The program ended before the run did. Use flow.run(wait=True) to wait for it."
-            logger.warning('Warning in flow "%s": %s', run.options.name or "flow", text)
+            _print(run.options.name, text)
 
     atexit.register(warn_if_busy)
     run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
     for failure in run.verdict().failures:
-        warn(failure)
+        _print(run.options.name, failure.text)
+    for event in tuple(earlier):
+        printer.observe(event)
+    printer.flush()
     run.observe(observe)
