@@ -2,15 +2,20 @@
 
 import argparse
 import json
+import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 
 from vgd_kernel.app import check_flow, deployment_warnings, engines_of, types_for
 from vgd_kernel.cli.files import flow_file, read_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.engine.planning.islands import engine_note
 from vgd_kernel.model import FlowDocument
+from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import package_name
-from vgd_kernel.model.registry import Registry
+from vgd_kernel.model.checks.connections import stale_links
+from vgd_kernel.model.errors import Problem, group_by_package
+from vgd_kernel.model.registry import Registry, entry_name
 
 NAME = "check"
 HELP = "validate a flow file (exit code 0: valid or only warnings, 1: errors, 2: not a flow)"
@@ -26,14 +31,20 @@ def run(arguments: argparse.Namespace) -> int:
     """Print all problems. Returns 1 for an error, or with ``--strict`` for a warning."""
     document = read_flow(arguments.file)
     registry = types_for(document, flow_file(arguments.file))
-    problems = check_flow(document, registry)
+    findings = check_flow(document, registry)
+    # The engine depends on the machine, and is no fault of the flow.
+    differences = [str(problem) for problem in findings if problem.code == "engine"]
+    problems = [problem for problem in findings if problem.code != "engine"]
+    if not arguments.json:  # programs get one problem for each node
+        problems = group_by_package(_with_listed_packages(problems, document, arguments.file))
     errors = sum(problem.severity == "error" for problem in problems)
     for problem in problems:
         if arguments.json:
             print(json.dumps(problem.to_json(), ensure_ascii=False))
         else:
             say(f"{arguments.file}: {problem.severity}: {problem}")
-    for note in (*_name_notes(document, registry), *_engine_notes(document, registry)):
+    notes = [*_name_notes(document, registry), *_link_notes(document)]
+    for note in (*notes, *differences, *_engine_notes(document, registry)):
         say(f"{arguments.file}: note: {note}", error=arguments.json)
     if not arguments.json:
         entries, warnings = len(document), len(problems) - errors
@@ -42,6 +53,38 @@ def run(arguments: argparse.Namespace) -> int:
             f"{errors} error{'s' * (errors != 1)}, {warnings} warning{'s' * (warnings != 1)}"
         )
     return 1 if errors or (arguments.strict and problems) else 0
+
+
+def _with_listed_packages(
+    problems: list[Problem], document: FlowDocument, file: str
+) -> Iterator[Problem]:
+    """Refer the types of no known package to the packages that Node-RED has listed in an export.
+
+    That list does not say which package has which type, so they share one line.
+    """
+    packages: set[str] = set()
+    for entry in document:
+        if entry["type"] == "global-config" and isinstance(entry.get("modules"), dict):
+            packages.update(entry["modules"])
+    packages -= {package_of(entry["type"]) for entry in document}
+    advice = (
+        f"Install the packages that the flow lists ({', '.join(sorted(packages))}) with "
+        f"`vgd palette add --flow {shlex.quote(file)}`."
+    )
+    for problem in problems:
+        lacks_package = problem.code == "unknown-type" and problem.package_advice
+        if packages and lacks_package and not package_of(problem.type):
+            yield replace(problem, action=advice, package_advice=advice)
+        else:
+            yield problem
+
+
+def _link_notes(document: FlowDocument) -> Iterator[str]:
+    for id, links in stale_links(document).items():
+        yield (
+            f'The link out node "{entry_name(document.entry(id))}" works, and ignores its stale '
+            f"link IDs: {', '.join(links)}."
+        )
 
 
 def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

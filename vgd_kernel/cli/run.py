@@ -19,9 +19,9 @@ from vgd_kernel.engine import Run, RunOptions
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
-from vgd_kernel.model.checks.validation import REST_RUNS, refuse
+from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.node_names import display_name
-from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem
+from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem, group_by_package
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
 from vgd_kernel.model.values.serialize import Numbers, to_jsonable, to_line
@@ -89,7 +89,7 @@ def run(arguments: argparse.Namespace) -> int:
     problems = check_flow(document, types_for(document, flow_file(arguments.file), may_run=True))
     refuse(problems, strict=arguments.strict)
     injections = [parse_injection(text, document) for text in arguments.inject]
-    skipped = [problem for problem in problems if REST_RUNS in problem.action]
+    skipped = [each for each in problems if each.code in ("unknown-type", "missing-library")]
     # the run itself logs the warnings about its engines
     _print_problems(each for each in problems if each not in skipped and each.code != "engine")
     printer = Printer(as_json=arguments.json, numbers=number_format(arguments))
@@ -99,7 +99,7 @@ def run(arguments: argparse.Namespace) -> int:
 
 
 def _print_problems(problems: Iterable[Problem]) -> None:
-    for problem in problems:
+    for problem in group_by_package(problems):
         say(f"vgd: {problem.severity}: {problem}", error=True)
 
 

@@ -29,8 +29,8 @@ import os
 import re
 import sysconfig
 import traceback
-from collections.abc import Mapping
-from dataclasses import asdict, dataclass
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Any, ClassVar, Literal
@@ -288,6 +288,8 @@ class Problem:
         name: The node name, if it has one.
         tab: The tab's label or else its ID. Empty for nodes outside tabs.
         label: How messages name the node, if that is known. In JSON it is only part of ``text``.
+        package_advice: How to get the package that the node lacks, if that is the problem. Problems
+            with the same advice are printed as one. It is not in the JSON.
     """
 
     severity: Severity
@@ -301,6 +303,7 @@ class Problem:
     name: str = ""
     tab: str = ""
     label: str = dataclasses.field(default="", compare=False, repr=False)
+    package_advice: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", redact_code(self.seen))
@@ -321,8 +324,30 @@ class Problem:
 
     def to_json(self) -> dict[str, Any]:
         """Return the problem as a JSON object, with the one-line text under ``text``."""
-        fields = {key: value for key, value in asdict(self).items() if key != "label"}
-        return {**fields, "text": str(self)}
+        names = (field.name for field in dataclasses.fields(self) if field.compare)
+        return {name: getattr(self, name) for name in names} | {"text": str(self)}
+
+
+_MAX_LISTED_TYPES = 3
+
+
+def group_by_package(problems: Iterable[Problem]) -> list[Problem]:
+    """Return problems for printing, with one for all the nodes that lack the same package."""
+    groups: dict[str | int, list[Problem]] = {}
+    for position, problem in enumerate(problems):
+        groups.setdefault(problem.package_advice or position, []).append(problem)
+    return [_missing_package(group) if group[1:] else group[0] for group in groups.values()]
+
+
+def _missing_package(group: list[Problem]) -> Problem:
+    first = group[0]
+    types = list(dict.fromkeys(f'"{problem.type}"' for problem in group))
+    names = ", ".join(types[:_MAX_LISTED_TYPES])
+    if others := types[_MAX_LISTED_TYPES:]:
+        names += f" and {len(others)} more"
+    cause = "lack Python packages" if first.code == "missing-library" else "have an unknown type"
+    seen = f"{len(group)} nodes {cause} and cannot run ({names})"
+    return Problem("error", "", "", "", seen, "", first.package_advice, first.code)
 
 
 def field_problem(node: str, type_name: str, field: str, error: Exception) -> Problem:
@@ -414,7 +439,8 @@ class FlowInvalidError(FlowError):
     """
 
     def __init__(self, problems: tuple[Problem, ...]) -> None:
-        super().__init__("\n".join(str(p) for p in problems if p.severity == "error"))
+        errors = group_by_package(problem for problem in problems if problem.severity == "error")
+        super().__init__("\n".join(map(str, errors)))
         self.problems = problems
 
 

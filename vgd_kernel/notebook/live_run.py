@@ -36,7 +36,13 @@ from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
 from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of, with_pins
-from vgd_kernel.model.errors import FlowError, MessageError, RunFailedError, UnknownNodeError
+from vgd_kernel.model.errors import (
+    FlowError,
+    MessageError,
+    RunFailedError,
+    UnknownNodeError,
+    group_by_package,
+)
 from vgd_kernel.model.message import as_given
 from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import entry_name
@@ -1018,7 +1024,8 @@ class LiveRun(ExtendedRun):
         state = "degraded" if faults and state != "failed" else state
         failed = [e for e in tuple(self._events) if isinstance(e, LogRecord) and e.level == "error"]
         about = f"{label_of(self.document, failed[-1].node)}: {failed[-1].text}" if failed else ""
-        about = about or "\n".join(str(p) for p in self._run.problems if p.severity == "error")
+        problems = group_by_package(self._run.problems)
+        about = about or "\n".join(str(p) for p in problems if p.severity == "error")
         about = about or summarize(faults) or verdict.reason
         columns = ("node", "received", "errors", "p50")
         name = self._run.options.name or "flow"

@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import CODE
 from vgd_kernel.engine.reporting.verdict import Failure
-from vgd_kernel.model.errors import FlowError, RunFailedError, user_frames
+from vgd_kernel.model.errors import FlowError, RunFailedError, group_by_package, user_frames
 from vgd_kernel.model.security.redaction import redact_code
 
 ErrorT = TypeVar("ErrorT", bound=FlowError)
@@ -18,11 +18,21 @@ MAX_FRAMES = 20
 """The innermost frames that are shown, so that an endless recursion does not fill the screen."""
 
 
+def failure_lines(run: Run, failures: Sequence[Failure]) -> list[str]:
+    """Return a line for each failure, but one for all the nodes that lack the same package."""
+    failed = {failure.node for failure in failures}
+    lacking = [each for each in run.problems if each.package_advice and each.node in failed]
+    groups = group_by_package(lacking)
+    grouped_nodes = {each.node for each in lacking} - {each.node for each in groups}
+    lines = [each.finding for each in groups if not each.node]
+    return lines + [failure.text for failure in failures if failure.node not in grouped_nodes]
+
+
 def run_failed(
     run: Run, failures: Sequence[Failure], errors: Mapping[str, BaseException]
 ) -> RunFailedError:
     """Return the error for a run's failures. ``errors`` has the exceptions by node ID."""
-    reasons = "\n".join(failure.text for failure in failures)
+    reasons = "\n".join(failure_lines(run, failures))
     error = RunFailedError(f'The flow "{run.options.name or "flow"}" failed: {reasons}')
     error.nodes = tuple(failure.node for failure in failures if failure.node)
     for node in error.nodes:

@@ -13,6 +13,7 @@ from vgd_kernel.engine.reporting.verdict import Failure
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import Problem, ProblemCode
 from vgd_kernel.model.telemetry.events import Event, LogRecord
+from vgd_kernel.notebook.run_errors import failure_lines
 
 logger = logging.getLogger("vgd_kernel.notebook.live_run")  # programs filter by this name
 
@@ -124,8 +125,8 @@ def print_for_script(run: Run, earlier: Iterable[Event], printed: PrintedWarning
 
     atexit.register(warn_if_busy)
     run.on_halt.append(lambda: atexit.unregister(warn_if_busy))
-    for failure in run.verdict().failures:
-        _print(run.options.name, failure.text)
+    for line in failure_lines(run, run.verdict().failures):
+        _print(run.options.name, line)
     for event in tuple(earlier):
         printer.observe(event)
     printer.flush()

@@ -44,8 +44,9 @@ FUNCTION = {"id": "f", "type": "function", "func": CODE, "wires": [["out"]]}
 
 def test_check_names_the_engine_and_the_reason(tmp_path, capsys):
     entries = [{"id": "t", "type": "tab", "label": "Pumps"}, FUNCTION | {"z": "t", "wires": [[]]}]
+    entries.append({"id": "go", "type": "inject", "z": "t", "wires": [["f"]]})
     (tmp_path / "a.json").write_text(json.dumps(entries))
-    assert main(["check", str(tmp_path / "a.json")]) == 0
+    assert main(["check", "--strict", str(tmp_path / "a.json")]) == 0
     note = """The tab "Pumps" runs in Node-RED's runtime. The node "function (f)" uses `this`"""
     assert note in capsys.readouterr().out
 

@@ -33,9 +33,8 @@ def test_a_link_to_what_is_no_link_in_node_is_an_error_of_a_call(findings, entry
     assert seen.startswith('The link target "')
 
 
-def test_a_stale_link_beside_a_good_one_is_a_warning(findings):
-    ((node, _, severity, _),) = findings("missing-link", out("o", "in", "gone"), LINK_IN)
-    assert (node, severity) == ("o", "warning")
+def test_a_stale_link_beside_a_good_one_is_no_problem(findings):
+    assert findings("missing-link", out("o", "in", "gone"), LINK_IN) == []
 
 
 def test_link_nodes_that_are_wired_to_nothing_are_named(findings):

@@ -4,7 +4,7 @@ It also finds a node's senders and receivers through links and subflows.
 """
 
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
 from vgd_kernel.model.catalog.port_types import resolve
@@ -16,7 +16,7 @@ from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import links_of, reachable, wires_of
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
-from vgd_kernel.model.flow import strings_in
+from vgd_kernel.model.flow import FlowDocument, strings_in
 from vgd_kernel.model.node import config_references
 from vgd_kernel.model.registry import entry_name, has_type, mention
 
@@ -28,10 +28,8 @@ def check_links(view: View) -> Iterator[Problem]:
     links = links_of(view.document)
     for entry in view.of_type("link out"):
         if entry.get("mode", "link") == "link":
-            valid = [link for link in links.get(entry["id"], ()) if _is_link_in(view, link)]
-            yield from _missing(
-                view, entry, _declared(entry), "messages sent to it are dropped", valid
-            )
+            if not any(_is_link_in(view.document, link) for link in links.get(entry["id"], ())):
+                yield from _missing(view, entry, "messages sent to it are dropped")
             if not links.get(entry["id"]):
                 yield _unlinked(entry, "is not linked to a link in node")
     called = {target for entry in view.of_type("link call") for target in _declared(entry)}
@@ -42,7 +40,7 @@ def check_links(view: View) -> Iterator[Problem]:
             yield _unlinked(entry, "is not linked from any link out or link call node")
     for entry in view.of_type("link call"):
         if entry.get("linkType", "static") != "dynamic":
-            yield from _missing(view, entry, _declared(entry), "every message fails", ())
+            yield from _missing(view, entry, "every message fails")
             if not _declared(entry):
                 yield _unlinked(entry, "does not call a link in node")
 
@@ -54,19 +52,32 @@ def _declared(entry: Entry) -> list[str]:
     return [str(link) for link in links] if isinstance(links, list) else []
 
 
-def _is_link_in(view: View, id: str) -> bool:
-    return id in view.document and view.document.entry(id)["type"] == "link in"
+def stale_links(document: FlowDocument) -> dict[str, list[str]]:
+    """Return the IDs that link out nodes list beside working ones, and that lead nowhere, by node.
+
+    Node-RED leaves them behind after copy and paste. They are no problem, since no message is lost.
+    """
+    stale = {}
+    links = links_of(document)
+    for entry in document:
+        if entry["type"] != "link out" or entry.get("mode", "link") != "link":
+            continue
+        missing = [link for link in _declared(entry) if not _is_link_in(document, link)]
+        if missing and any(_is_link_in(document, link) for link in links.get(entry["id"], ())):
+            stale[entry["id"]] = missing
+    return stale
 
 
-def _missing(
-    view: View, entry: Entry, links: Iterable[str], effect: str, valid: Collection[str]
-) -> Iterator[Problem]:
+def _is_link_in(document: FlowDocument, id: str) -> bool:
+    return id in document and document.entry(id)["type"] == "link in"
+
+
+def _missing(view: View, entry: Entry, effect: str) -> Iterator[Problem]:
     """Yield a problem for each link whose target is missing.
 
-    It is an error for a link call without a valid link, because the call fails. A link out node
-    only drops its messages.
+    It is an error for a link call, because the call fails. A link out node only drops its messages.
     """
-    for link in links:
+    for link in _declared(entry):
         if link not in view.document:
             seen = f'The link target "{link}" is not in the flow'
         elif view.document.entry(link)["type"] != "link in":
@@ -80,7 +91,7 @@ def _missing(
             "a link in node in this flow",
             f"Choose another target; {effect}.",
             code="missing-link",
-            severity="warning" if valid or entry["type"] != "link call" else "error",
+            severity="error" if entry["type"] == "link call" else "warning",
         )
 
 

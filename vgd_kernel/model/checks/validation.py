@@ -72,16 +72,15 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
         )
     known = package_of(str(entry["type"]))
     owner, _, plain = str(entry["type"]).partition(":")
-    package = (
-        f"the package that provides it ({known} in Node-RED)"
-        if known
-        else "the package that provides it"
-    )
+    package = f'the package that provides "{entry["type"]}"'
+    if known:
+        package = f"{known} with `vgd palette add {known}`"
     if plain and owner not in ("__main__", "vgd") and registry.get(BUILTIN_PREFIX + plain):
         package = f"the package {owner}"
     advice = "" if known or plain else suggest_types(registry, owner, as_stored=True)
     if registry.ignores_folder and not plain:
         advice = f"{advice} Sandboxed flows do not load nodes from their own folder.".lstrip()
+    hints = [*filter(None, [advice]), *registry.broken.values()]
     return Problem(
         severity="error",
         node=str(entry["id"]),
@@ -89,14 +88,9 @@ def unknown_type(entry: Mapping[str, Any], registry: Registry) -> Problem:
         field="type",
         seen=f'Unknown node type "{entry["type"]}"',
         expected="an installed type (`vgd nodes` lists them)",
-        action=" ".join(
-            (
-                (f"{REST_RUNS}; install {package} or remove the node."),
-                *filter(None, [advice]),
-                *registry.broken.values(),
-            )
-        ),
+        action=" ".join([f"{REST_RUNS}; install {package} or remove the node.", *hints]),
         code="unknown-type",
+        package_advice=" ".join([f"Install {package}.", *hints]),
     )
 
 

@@ -109,6 +109,7 @@ def need_libraries(spec: NodeSpec, node: str) -> None:
         expected="",
         action=f"The node is skipped and the rest of the flow runs; install them with {command}.",
         code="missing-library",
+        package_advice=f"Install the packages with {command}.",
     )
     raise NodeConfigError((problem,))
 

@@ -18,7 +18,7 @@ from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, repor
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.distribution.placement import WHEN_ALONE
 from vgd_kernel.model.document.pins import sends_at_start
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, group_by_package
 
 NAME = "deploy"
 HELP = "deploy a flow file as a new revision that keeps running on a worker"
@@ -114,7 +114,7 @@ def run(arguments: argparse.Namespace) -> int:
     registry = types_for(document, flow_file(arguments.file), "deployments", may_run=True)
     problems = check_flow(document, registry, is_local=False)
     refuse(problems, strict=arguments.strict)
-    for problem in (*problems, *deployment_warnings(document, registry)):
+    for problem in (*group_by_package(problems), *deployment_warnings(document, registry)):
         say(f"vgd: {problem.severity}: {problem}", error=True)
     name = arguments.name or Path(arguments.file).name.partition(".")[0]
     placement: dict[str, Any] = {"labels": read_pairs(arguments.on)} if arguments.on else {}

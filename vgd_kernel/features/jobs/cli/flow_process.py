@@ -38,6 +38,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results, unmasked
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.model.errors import group_by_package
 from vgd_kernel.model.llm.tools import shortened
 from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.runtime.append_log import AppendLog, add_warning
@@ -90,7 +91,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
     history = HistoryWriter(folder, original, installed())
     history.facts["is_job"] = True  # its nodes may run further flows
     retry = _plan_retry(folder, original, history) if task.get("is_retry") else None
-    for problem in check_flow(document, types_for(document, None, "jobs", may_run=True)):
+    problems = check_flow(document, types_for(document, None, "jobs", may_run=True))
+    for problem in group_by_package(problems):
         if problem.severity == "error" or problem.code in ("config", "missing-target"):
             say(f"vgd: {problem.severity}: {problem}", error=True)
     watcher = _Watcher(folder)

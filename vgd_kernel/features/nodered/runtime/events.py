@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.errors import Problem, group_by_package
 from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.services.telemetry.logs import LEVELS, about
 
@@ -85,7 +85,7 @@ class RuntimeEvents:
 
     def log_problems(self, problems: Iterable[Problem]) -> None:
         """Log a run's problems, except those that the nodes report themselves."""
-        for problem in problems:
+        for problem in group_by_package(problems):
             if problem.code not in ("config", "engine"):
                 logger.log(_SEVERITIES[problem.severity], "%s", problem)
 
