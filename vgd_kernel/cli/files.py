@@ -20,13 +20,18 @@ def read_flow(file: str) -> FlowDocument:
             f"Could not read the flow file {file}: {error.strerror or error}. Check the path."
         ) from None
     except UnicodeDecodeError as error:
-        raise FlowSyntaxError(
-            f"{file}: byte {error.start} is not valid UTF-8. Save the file as UTF-8."
-        ) from None
+        detail = f"byte {error.start} is not valid UTF-8. Save the file as UTF-8."
+        raise _syntax_error(file, detail) from None
     try:
         return FlowDocument.from_json(text)
     except FlowSyntaxError as error:
-        raise FlowSyntaxError(f"{file}: {error}") from None
+        raise _syntax_error(file, str(error)) from None
+
+
+def _syntax_error(file: str, detail: str) -> FlowSyntaxError:
+    error = FlowSyntaxError(f"{file}: {detail}")
+    error.detail = detail
+    return error
 
 
 def flow_file(name: str) -> Path | None:

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from vgd_kernel.cli.files import read_flow
 from vgd_kernel.model import installed
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.registry import GROUP, NodePackages
 from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.authoring.review import Finding, review_files, review_metadata, review_type
@@ -60,8 +60,10 @@ def _review_examples(types: Collection[str]) -> Iterator[Finding]:
             if not any(problem.severity == "error" for problem in problems):
                 failed = asyncio.run(run_cases(flow)).failed
                 yield from (Finding("error", where, str(result)) for result in failed)
+        except FlowSyntaxError as error:
+            yield Finding("error", where, error.detail or str(error))
         except FlowError as error:
-            yield Finding("error", where, str(error).removeprefix(f"{where}: "))
+            yield Finding("error", where, str(error))
     for name in types:
         if name not in used:
             text = "no example flow uses it. Add one as examples/NAME.flow.json."

@@ -146,6 +146,9 @@ class PlatformError(VgdError):
 class FlowSyntaxError(FlowError):
     """The text is not flow JSON (an array of objects, each with an ``id`` and a ``type``)."""
 
+    detail = ""
+    """The rest of a message that starts with the name of a file; otherwise empty."""
+
 
 class UnknownNodeError(FlowError):
     """A node ID, name or type was not found."""
@@ -289,7 +292,9 @@ class Problem:
         tab: The tab's label or else its ID. Empty for nodes outside tabs.
         label: How messages name the node, if that is known. In JSON it is only part of ``text``.
         package_advice: How to get the package that the node lacks, if that is the problem. Problems
-            with the same advice are printed as one. It is not in the JSON.
+            with the same advice are printed as one. It is not in the JSON, nor are the next two.
+        start_error: The error with which the node failed to start, if that is the problem.
+        value_type: The name of the Python type of the rejected value that ``seen`` quotes.
     """
 
     severity: Severity
@@ -304,6 +309,8 @@ class Problem:
     tab: str = ""
     label: str = dataclasses.field(default="", compare=False, repr=False)
     package_advice: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
+    start_error: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
+    value_type: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "seen", redact_code(self.seen))
@@ -350,6 +357,19 @@ def _missing_package(group: list[Problem]) -> Problem:
     return Problem("error", "", "", "", seen, "", first.package_advice, first.code)
 
 
+REST_RUNS = "The node is skipped and the rest of the flow runs"
+"""A phrase in a problem's action, which is replaced if the flow does not start."""
+
+CHANGE_FIELD = "Change the field in the node's form or in the flow file."
+"""The action for an invalid field whose check gives no advice of its own."""
+
+
+def start_problem(node: str, type_name: str, error: str) -> Problem:
+    """Return the problem of a node that has failed to start."""
+    seen, action = f"Failed to start: {error}", f"{REST_RUNS}."
+    return Problem("error", node, type_name, "", seen, "", action, start_error=redact_code(error))
+
+
 def field_problem(node: str, type_name: str, field: str, error: Exception) -> Problem:
     """Return the problem for an error in the value of one field.
 
@@ -371,7 +391,7 @@ def field_problem(node: str, type_name: str, field: str, error: Exception) -> Pr
         field=field,
         seen=seen.removesuffix("."),
         expected=expected.rstrip("."),
-        action=action or "Change the field in the node's form.",
+        action=action or CHANGE_FIELD,
     )
 
 

@@ -38,6 +38,7 @@ from vgd_kernel.model.catalog.port_types import Shape
 from vgd_kernel.model.catalog.summaries import Phrase
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import (
+    CHANGE_FIELD,
     ExpressionError,
     NodeConfigError,
     Problem,
@@ -634,8 +635,10 @@ def config_problems(
         before, marked, rest = text.partition("; expected ")
         expected, _, action = rest.partition(". ") if marked else (before, "", "")
         seen = redact_code(f"Got {item.get('input')!r}")[:120]
+        is_quoted = True
         if not marked and text[:1].isupper() and text.endswith("."):  # no phrase, but a finding
-            seen, expected = f"{seen}: {text}" if item["loc"] else text, ""
+            is_quoted = bool(item["loc"])
+            seen, expected = f"{seen}: {text}" if is_quoted else text, ""
         problems.append(
             Problem(
                 severity=severity,
@@ -644,7 +647,8 @@ def config_problems(
                 field=field,
                 seen=f"{seen}: {before}" if marked else seen,
                 expected=expected,
-                action=action or "Change the field in the node's form or in the flow file.",
+                action=action or CHANGE_FIELD,
+                value_type=type(item.get("input")).__name__ if is_quoted else "",
             )
         )
     return problems

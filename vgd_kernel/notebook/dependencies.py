@@ -354,6 +354,10 @@ class NoLiteralError(ValueError):
     """A value cannot be written as a readable literal. The message describes the value."""
 
 
+class BulkDataError(NoLiteralError):
+    """A value is data that cannot be copied into code: too large, or a table without a literal."""
+
+
 class Literals:
     """Renders values as Python source, for the constants in a node's code.
 
@@ -383,7 +387,7 @@ class Literals:
         if not isinstance(value, (list, tuple, set, frozenset, dict)):
             self._left -= len(text)
         if self._left < 0:
-            raise NoLiteralError(
+            raise BulkDataError(
                 f"is too large a {self._kind} to copy into the flow "
                 f"(over {MAX_CHARACTERS:,} characters as code)"
             )
@@ -438,7 +442,7 @@ class Literals:
     def _of_table(self, value: Any, home: str, depth: int) -> str:
         kind = type(value).__name__
         if getattr(value, "size", 0) > MAX_CHARACTERS:
-            raise NoLiteralError(f"is a {kind} of {value.size:,} values")
+            raise BulkDataError(f"is a {kind} of {value.size:,} values")
         if kind in ("Timestamp", "Timedelta"):
             return f"{self._module('pandas')}.{value!r}"
         if home == "numpy" and getattr(value, "dtype", None) is not None:
@@ -472,7 +476,7 @@ class Literals:
             exec("\n".join([*self.imports, f"copy = {text}"]), scope)  # noqa: S102 - only literals
             if scope["copy"].equals(value):
                 return text
-        raise NoLiteralError(f"is a {type(value).__name__} with labels or dtypes that have no code")
+        raise BulkDataError(f"is a {type(value).__name__} with labels or dtypes that have no code")
 
     def _column(self, values: Any, depth: int) -> str:
         own, dtype = self._module("pandas"), values.dtype

@@ -28,7 +28,7 @@ from vgd_kernel.engine.state.context_loans import Loans, altered_keys, export_va
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
 from vgd_kernel.model.distribution.shared_state import uses_global
-from vgd_kernel.model.errors import FlowError, Problem, field_problem
+from vgd_kernel.model.errors import FlowError, Problem, field_problem, start_problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.js.fast_path import Analysis
 from vgd_kernel.model.message import Message
@@ -220,11 +220,7 @@ class Hosts:
     def problems(self) -> dict[str, tuple[Problem, ...]]:
         """Return the problems of the function nodes that the host could not start, by ID."""
         failures = {} if self._host is None else self._host.failed_functions()
-        action = "The node is skipped and the rest of the flow runs."
-        return {
-            id: (Problem("error", id, "function", "", f"Failed to start: {text}", "", action),)
-            for id, text in failures.items()
-        }
+        return {id: (start_problem(id, "function", text),) for id, text in failures.items()}
 
     def syntax_errors(self) -> Iterator[Problem]:
         """Yield the errors in hosted functions that Node.js finds only after the run has begun."""

@@ -42,7 +42,13 @@ from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch, is_node_er
 from vgd_kernel.model.checks.step_settings import refused_setting, waiting_graph_steps
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import STATUS_TYPE
-from vgd_kernel.model.errors import NodeConfigError, NodeTimeoutError, Problem, QueueFullError
+from vgd_kernel.model.errors import (
+    NodeConfigError,
+    NodeTimeoutError,
+    Problem,
+    QueueFullError,
+    start_problem,
+)
 from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.python.environment import Installation, python_sources
@@ -502,15 +508,7 @@ def _hears(node: RunningNode) -> bool:
 
 
 def _not_started(node: RunningNode, error: BaseException) -> Problem:
-    return Problem(
-        severity="error",
-        node=node.id,
-        type=node.type,
-        field="",
-        seen=f"Failed to start: {error_text(error)}",
-        expected="",
-        action="The node is skipped and the rest of the flow runs.",
-    )
+    return start_problem(node.id, node.type, error_text(error))
 
 
 def subflow_status(instance: Context) -> Callable[[Message], None]:

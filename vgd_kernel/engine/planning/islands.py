@@ -138,7 +138,7 @@ def choose_engines(
     demand, runtime = services.get(NodeRedDemand), services.get(NodeRedRuntime)
     entries = [node.entry for node in plan.nodes.values()]
     inexact = (analysis or Analysis()).differences(entries) if runtime else {}
-    for id in [id for id, each in inexact.items() if each.cause.startswith("uses the syntax")]:
+    for id in [id for id, each in inexact.items() if each.may_be_invalid]:
         if (config := plan.nodes[id].config) is None or any(config.examine(services.__getitem__)):
             del inexact[id]  # no engine can run it
 
@@ -166,7 +166,7 @@ def choose_engines(
         islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
     warnings = losses(inexact.keys() - islands.hosted)
     advice = obstacle or "Node-RED's runtime cannot run graph steps, or use the replicated store."
-    for id, (cause, effect) in inexact.items():
+    for id, (cause, effect, _) in inexact.items():
         is_function = plan.nodes[id].builtin_type == "function"
         if id not in islands.hosted and (obstacle or is_function):
             text = f"{'The code' if is_function else 'It'} {cause}. Unlike in Node-RED, {effect}"

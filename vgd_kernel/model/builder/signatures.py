@@ -42,7 +42,7 @@ from vgd_kernel.model.builder.symbols import (
     literal,
 )
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
+from vgd_kernel.model.errors import CHANGE_FIELD, FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.revisions.difference import MISSING, same
@@ -307,14 +307,14 @@ class Signature:
 
     def _in_call(self, problem: Problem) -> Problem:
         """Return a problem with advice about the call, instead of the form or the flow file."""
-        if not problem.action.startswith("Change the field"):
+        if problem.action != CHANGE_FIELD:
             return problem
         key = problem.field.partition(".")[0]
         names = (f"the {name} argument" for name, p in self.parameters.items() if key in p.keys)
         action = f"Change {next(names, 'the arguments')} of {self.method}()."
-        if problem.seen.startswith("Got <function"):
+        if problem.value_type == "function":
             action = "To run a Python function, pass it to python()."
-        is_whole_entry = key == "config" and problem.seen.startswith("Got {")
+        is_whole_entry = key == "config" and problem.value_type == "dict"
         seen = "Got an invalid argument" if is_whole_entry else problem.seen
         return replace(problem, seen=seen, action=action)
 

@@ -34,14 +34,17 @@ from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.pins import check_pins
 from vgd_kernel.model.document.queue_limits import check_limits
 from vgd_kernel.model.document.wiring import is_structural, wires_of
-from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, Problem, field_problem
+from vgd_kernel.model.errors import (
+    REST_RUNS,
+    FlowInvalidError,
+    NodeConfigError,
+    Problem,
+    field_problem,
+)
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import FindService, Node
 from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry, entry_name
-
-REST_RUNS = "The node is skipped and the rest of the flow runs"
-"""A phrase in a problem's action, which is replaced if the flow does not start."""
 
 CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_links,

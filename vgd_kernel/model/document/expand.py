@@ -14,7 +14,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Any
 
-from vgd_kernel.model.errors import Problem
+from vgd_kernel.model.errors import REST_RUNS, Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import has_role, installed
@@ -303,9 +303,7 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
         expected="",
         action="Remove the instance from its own subflow."
         if known
-        else (
-            "The node is skipped and the rest of the flow runs; add the subflow or remove the node."
-        ),
+        else f"{REST_RUNS}; add the subflow or remove the node.",
         code="config" if known else "unknown-type",
     )
 

@@ -24,7 +24,16 @@ from typing import Any, NamedTuple, TypeVar
 from vgd_kernel.model.distribution.shared_state import Entry, texts_in, uses_global
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.js.jsonata_selectors import Formula
-from vgd_kernel.model.js.subset import KEY, MESSAGE, PART, SCALAR, Effects, Objects, UnprovenError
+from vgd_kernel.model.js.subset import (
+    KEY,
+    MESSAGE,
+    PART,
+    SCALAR,
+    Effects,
+    Objects,
+    UnknownSyntaxError,
+    UnprovenError,
+)
 
 _T = TypeVar("_T")
 
@@ -34,6 +43,7 @@ class Difference(NamedTuple):
 
     cause: str
     effect: str
+    may_be_invalid: bool = False
 
 
 _SHARED = Difference(
@@ -478,10 +488,11 @@ def _use_of_core_node(entry: Entry) -> _Use:
 def _use_of_code(source: str) -> _Use | Difference:
     try:
         code = Effects(source)
-    except (UnprovenError, RecursionError) as error:
-        what = str(error) if isinstance(error, UnprovenError) else "deeply nested code"
-        effect = _NO_SANDBOX if what == "`this`" else _EMULATED
-        return Difference(f"uses {what}", effect)
+    except RecursionError:
+        return Difference("uses deeply nested code", _EMULATED)
+    except UnprovenError as error:
+        effect = _NO_SANDBOX if error.word == "this" else _EMULATED
+        return Difference(f"uses {error}", effect, isinstance(error, UnknownSyntaxError))
     stored = frozenset(name for name in code.contents if name.startswith(KEY))
     sent = code.reachable(code.sent | {MESSAGE})
     keys = stored | {name for name in sent | code.reachable(stored) if name.startswith(KEY)}

@@ -81,6 +81,14 @@ class UnprovenError(Exception):
 
     def __init__(self, word: str, text: str = "`{}`") -> None:
         super().__init__(text.format(word))
+        self.word = word
+
+
+class UnknownSyntaxError(UnprovenError):
+    """The parser of the subset cannot read the code, which may or may not be valid."""
+
+    def __init__(self, word: str) -> None:
+        super().__init__(word, "the syntax `{}`")
 
 
 def _tokens(source: str) -> Iterator[str]:
@@ -205,11 +213,11 @@ class Effects:
 
     def _expect(self, word: str) -> None:
         if not self._take(word):
-            raise UnprovenError(f"{self._peek(-1)} {self._peek()}", "the syntax `{}`")
+            raise UnknownSyntaxError(f"{self._peek(-1)} {self._peek()}")
 
     def _name(self) -> str:
         if not _NAME.match(name := self._next()) or name in _NO_DATA:
-            raise UnprovenError(name, "the syntax `{}`")
+            raise UnknownSyntaxError(name)
         return name
 
     def _items(self, end: str) -> Iterator[None]:

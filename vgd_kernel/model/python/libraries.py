@@ -15,7 +15,7 @@ from pathlib import Path
 from threading import Event, Thread, current_thread, main_thread
 from typing import TYPE_CHECKING
 
-from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.model.errors import REST_RUNS, NodeConfigError, Problem
 from vgd_kernel.model.python.garbage import without_collector
 
 if TYPE_CHECKING:
@@ -107,7 +107,7 @@ def need_libraries(spec: NodeSpec, node: str) -> None:
         field="",
         seen=f"Missing Python packages: {', '.join(missing)}",
         expected="",
-        action=f"The node is skipped and the rest of the flow runs; install them with {command}.",
+        action=f"{REST_RUNS}; install them with {command}.",
         code="missing-library",
         package_advice=f"Install the packages with {command}.",
     )

@@ -142,16 +142,19 @@ def refusals(
         has_any = ("files" in kinds and has_paths) or ("network" in kinds and policy.network)
         if not (has_any or reach.unguarded):  # every message would be refused
             kind, what = ("read", "PATH") if "files" in kinds else ("host", "HOST")
-            text = (
-                f"The sandbox refused this node: the flow is sandboxed, and the node {violation}."
-            )
-            yield kind, "", SandboxError(f"{text} {how_to_grant(kind, what)}", "refused")
+            yield kind, "", _node_refusal(violation, how_to_grant(kind, what))
             return
         violation = reach.unguarded
     if violation:
         name = allowed_as(cls)
-        text = f"The sandbox refused this node: the flow is sandboxed, and the node {violation}."
-        yield "node", name, SandboxError(f"{text} {how_to_grant('node', name)}", "refused")
+        yield "node", name, _node_refusal(violation, how_to_grant("node", name))
+
+
+def _node_refusal(violation: str, remedy: str) -> SandboxError:
+    seen = f"The sandbox refused this node: the flow is sandboxed, and the node {violation}"
+    error = SandboxError(f"{seen}. {remedy}", "refused")
+    error.seen, error.remedy = seen, remedy
+    return error
 
 
 def refused_reach(reach: Reach, service: FindService) -> Iterator[tuple[str, str, SandboxError]]:
@@ -206,8 +209,7 @@ def refused_nodes(
             continue
         with suppress(NodeConfigError):  # reported separately
             for _, _, error in islice(refusals(cls.parse(entry), policy), 1):
-                seen, mark, action = str(error).partition(". To grant")
                 expected = "a node that the sandbox allows"
                 yield Problem(
-                    "error", entry["id"], entry["type"], "", seen, expected, mark[2:] + action
+                    "error", entry["id"], entry["type"], "", error.seen, expected, error.remedy
                 )

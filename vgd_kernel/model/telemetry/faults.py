@@ -44,8 +44,7 @@ class Fault:
 
     @classmethod
     def of_problem(cls, problem: Problem, kind: FaultKind = "left-out") -> Self:
-        error = problem.seen.removeprefix("Failed to start: ")
-        finding = problem.finding if error == problem.seen else error
+        finding = problem.start_error or problem.finding
         cause = f'field "{problem.field}": {finding}' if problem.field else finding
         return cls(problem.node, problem.type, problem.name, kind, cause, problem.label)
 

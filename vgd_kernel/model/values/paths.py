@@ -37,6 +37,10 @@ _INDEX = re.compile(r"[0-9]+\Z")
 _NESTED = re.compile(r"msg[.\[]")
 
 
+class MissingReferenceError(ThrownError):
+    """A path takes a key from a property that the message does not have."""
+
+
 @dataclass(frozen=True, slots=True)
 class Reference:
     """A key that is read from the message: ``[msg.topic]``.
@@ -51,7 +55,8 @@ class Reference:
 
     def error(self) -> ThrownError:
         """Return the error for a key that the message does not have."""
-        return _error(f"Invalid expression started at position {self.position}", prefix="")
+        text = f"Invalid expression started at position {self.position}"
+        return MissingReferenceError(text, code="INVALID_EXPR", advice=ADVICE)
 
 
 Key = str | int | Reference
@@ -60,8 +65,8 @@ Key = str | int | Reference
 Path = tuple[Key, ...]
 
 
-def _error(text: str, *, prefix: str = "Invalid property expression: ") -> ThrownError:
-    return ThrownError(prefix + text, code="INVALID_EXPR", advice=ADVICE)
+def _error(text: str) -> ThrownError:
+    return ThrownError(f"Invalid property expression: {text}", code="INVALID_EXPR", advice=ADVICE)
 
 
 def _unexpected(seen: str, position: int) -> ThrownError:

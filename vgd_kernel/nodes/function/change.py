@@ -29,6 +29,7 @@ from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.js.regex import compile_regex, replacer
 from vgd_kernel.model.js.text import from_code_units
 from vgd_kernel.model.js.values import is_number, to_number, to_text, type_name
+from vgd_kernel.model.values.paths import MissingReferenceError
 from vgd_kernel.model.values.typed_inputs import (
     Evaluate,
     Target,
@@ -370,7 +371,7 @@ def _set_step(
         try:
             item = evaluate(msg)
         except ThrownError as error:
-            if kind in ("flow", "global") and not _is_reference(error):
+            if kind in ("flow", "global") and not isinstance(error, MissingReferenceError):
                 item = UNDEFINED
             else:
                 return True  # Node-RED: a missing parent of the source skips the rule
@@ -401,10 +402,6 @@ def _set_plain(name: str, evaluate: Evaluate) -> Step:
     return step
 
 
-def _is_reference(error: ThrownError) -> bool:
-    return str(error).startswith("Invalid expression started")
-
-
 def _putter(
     path: str, target: Target, ctx: Context, *, warns: bool = True
 ) -> Callable[[Message, Any], bool]:
@@ -418,7 +415,7 @@ def _putter(
             if not put(msg, item) and warns:
                 ctx.log(f"Cannot set property of non-object type: {path}", level="warn", msg=msg)
         except ThrownError as error:
-            if target != "msg" and not _is_reference(error):
+            if target != "msg" and not isinstance(error, MissingReferenceError):
                 ctx.error(error, msg)
                 return False
         return True  # Node-RED: an invalid path skips the rule
@@ -501,7 +498,7 @@ def _change_step(rule: ChangeRule, ctx: Context) -> Step:
         try:
             value = value_of(msg)
         except ThrownError as error:
-            if kind not in ("flow", "global") or _is_reference(error):
+            if kind not in ("flow", "global") or isinstance(error, MissingReferenceError):
                 return True  # Node-RED: a missing parent of the source skips the rule
             value = UNDEFINED
         if rule.dc:

@@ -31,6 +31,13 @@ _REJECTED_BY_PEER = {
 }
 """Explanations by OpenSSL's reason name, for when the peer rejects this side."""
 
+_CLOCK_REASONS = {
+    _PEER_REJECTED["expired"],
+    _PEER_REJECTED["not yet valid"],
+    _REJECTED_BY_PEER["ALERT_CERTIFICATE_EXPIRED"],
+    _REJECTED_BY_PEER["ALERT_BAD_CERTIFICATE"],
+}
+
 
 def tls_reason(error: BaseException) -> str:
     """Explain the TLS failure in an error or its causes; empty if there is none."""
@@ -69,7 +76,7 @@ class HandshakeLog(logging.Filter):
             return True
         *_, peer, error = record.args
         reason = tls_reason(error) if isinstance(error, ssl.SSLError) else ""
-        if "clock" not in reason:
+        if reason not in _CLOCK_REASONS:
             return True
         key = str(peer[0] if isinstance(peer, tuple) else "another machine"), reason
         now_s = time.monotonic()

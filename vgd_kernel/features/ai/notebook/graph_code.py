@@ -21,6 +21,7 @@ from vgd_kernel.model.python.cell_names import changes, names_of
 from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.dependencies import (
     NODE_NAMES,
+    BulkDataError,
     Dependencies,
     Literals,
     decorated_tool,
@@ -143,9 +144,10 @@ class _Replay:
                 Literals().write(namespace[name])
                 if getattr(namespace[name], "shape", None) != ():  # a NumPy scalar loses its type
                     self._plain.add(name)
-            except ValueError as error:
-                if re.match("is too large|is a (DataFrame|Series|ndarray)", str(error)):
-                    self._too_large.add(name)
+            except BulkDataError:
+                self._too_large.add(name)
+            except ValueError:
+                continue  # the code that made it is copied instead
 
     def code(self, name: str) -> str:
         """Return the code that makes the value of a name, or raise `FunctionCodeError`."""

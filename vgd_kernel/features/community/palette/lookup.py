@@ -65,7 +65,7 @@ class Lookup:
         except PackageError as error:
             packages = [_named(name, ", ".join(types)) for name, types in _well_known(text)]
             note = NO_SEARCH
-            if UNREACHABLE in str(error):
+            if error.is_unreachable:
                 return {"packages": packages, "note": f"The registry {UNREACHABLE}"}
             with ThreadPoolExecutor(_CONCURRENCY) as pool:
                 names = [each["name"] for each in packages[:_CONCURRENCY]]

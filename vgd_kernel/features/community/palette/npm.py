@@ -144,7 +144,9 @@ class Npm:
         if code < 0 or (code and is_late):
             raise PackageError(f"npm was terminated or timed out after {limit_s:g} s. Try again.")
         if code:
-            raise PackageError(explain(list(log)))
+            error = PackageError(explain(list(log)))
+            error.is_unreachable = _parse_log(log)[0] in _NETWORK
+            raise error
         return printed
 
     def ask(self, arguments: Sequence[str], *, script: Path | None = None) -> Any:
@@ -180,15 +182,21 @@ def find_npm(node: str, variables: Mapping[str, str]) -> Npm:
     return Npm(Path(program), Path(cli), nodejs.environment(variables))
 
 
+def _parse_log(log: Sequence[str]) -> tuple[str, list[str]]:
+    """Return npm's error code and its lines about the error."""
+    lines = [line.removeprefix("npm error").strip() for line in log if line.startswith("npm error")]
+    lines = [line for line in lines or log if line and "A complete log" not in line]
+    code = next((line.removeprefix("code ") for line in lines if line.startswith("code ")), "")
+    return code, lines
+
+
 def explain(log: Sequence[str]) -> str:
     """Return why npm failed and what to do, from its log.
 
     >>> explain(["npm error code ETARGET"])
     'the requested version of the package or of a dependency was not found in the registry.'
     """
-    lines = [line.removeprefix("npm error").strip() for line in log if line.startswith("npm error")]
-    lines = [line for line in lines or log if line and "A complete log" not in line]
-    code = next((line.removeprefix("code ") for line in lines if line.startswith("code ")), "")
+    code, lines = _parse_log(log)
     if code in _ADVICE:
         return _ADVICE[code]
     if code in _NETWORK:  # some packages fetch what they need from other hosts

@@ -15,6 +15,9 @@ CHANGING = ("add", "add-editor", "cancel", "remove")
 class PackageError(FlowError):
     """A package cannot be found, installed or removed."""
 
+    is_unreachable = False
+    """Whether npm could not connect to the registry, or to another host."""
+
 
 class InstallCancelledError(PackageError):
     """The user canceled an installation."""

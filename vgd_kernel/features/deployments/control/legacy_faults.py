@@ -57,6 +57,8 @@ def left_out(problems: Iterable[Json]) -> tuple[Fault, ...]:
     for data in problems:
         if data.get("severity") == "error":
             fields: dict[str, Any] = {key: data.get(key, "") for key in Problem.__match_args__}
+            # an older worker sends nothing but the text
+            fields["start_error"] = fields["seen"].partition("Failed to start: ")[2]
             by_node.setdefault(data["node"], Fault.of_problem(Problem(**fields)))
     return tuple(by_node.values())
 

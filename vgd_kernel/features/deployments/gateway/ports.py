@@ -177,7 +177,7 @@ class Ports:
         try:
             self._main = self._listen(self.settings.http_port, routes)
         except FlowError as error:
-            self.failure, self.holder = str(error), self._holders.of(self.settings.http_port)
+            self.failure, self.holder = error.seen, self._holders.of(self.settings.http_port)
         if not self.is_configured and self.state.uses_default_port is None:
             is_run = self.holder is not None and self.holder.role == "run"
             self.state.uses_default_port = self._main is not None or is_run or is_ours
@@ -192,7 +192,7 @@ class Ports:
             try:
                 self._own = self._listen(port, routes)
             except FlowError as error:
-                failure = str(error)
+                failure = error.seen
                 continue
             if self.state.own_port not in (0, port):
                 logger.warning("Port %d is in use; deployments moved to %d.", ports[0], port)

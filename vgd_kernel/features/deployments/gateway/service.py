@@ -490,7 +490,7 @@ class Gateway:
         if not ports.failure or role == "standby":
             return None
         if not ports.port:
-            return f"{ports.failure.partition('. ')[0]}.", True
+            return f"{ports.failure.removesuffix('.')}.", True
         holder = {"run": "a running flow", "server": "another server"}.get(role, "another program")
         text = (
             f"Port {port} is in use by {holder}, so deployments are served on port {ports.port}. "

@@ -190,6 +190,7 @@ class MetricsExport:
         self._server, self._outbox, self._session = server, outbox, session
         self._size_bytes = size_bytes
         self._on_problem = on_problem
+        self._effect = ""
         self._has_more = asyncio.Event()
 
     @property
@@ -202,7 +203,7 @@ class MetricsExport:
         try:
             self.lost += await asyncio.to_thread(self._put, snapshot)
         except PlatformError as error:
-            self._report(f"Metrics for {self._server.url} were lost: {error}")
+            self._report(f"Metrics for {self._server.url} were lost", str(error))
         self._has_more.set()
 
     def _put(self, snapshot: Snapshot) -> int:
@@ -230,18 +231,21 @@ class MetricsExport:
                 check(await self._session.request(call))
             except (InfluxError, RequestError) as error:
                 if not (isinstance(error, InfluxError) and error.is_final):
-                    self._report(f"Metrics for {self._server.url} are being buffered: {error}")
+                    self._report(f"Metrics for {self._server.url} are being buffered", str(error))
                     return
-                rejection = f"{self._server.url} rejected metrics, which were lost: {error}"
+                rejection = str(error)
                 self.lost += 1
             await asyncio.to_thread(self._outbox.remove, [items[0].number])
             has_sent = True
-        if has_sent:
-            self._report(rejection)
+        if rejection:
+            self._report(f"{self._server.url} rejected metrics, which were lost", rejection)
+        elif has_sent:
+            self._report("")
 
-    def _report(self, problem: str) -> None:
-        is_new = problem.partition(": ")[0] != self.problem.partition(": ")[0]
-        self.problem = problem
+    def _report(self, effect: str, cause: str = "") -> None:
+        """Record a problem, or its end. Only a new effect is logged, because the causes vary."""
+        is_new, self._effect = effect != self._effect, effect
+        self.problem = problem = f"{effect}: {cause}" if effect else ""
         if is_new:
             logger.warning("%s", problem or f"{self._server.url} is accepting metrics again")
             self._on_problem(problem)
