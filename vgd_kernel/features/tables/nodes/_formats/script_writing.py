@@ -238,6 +238,11 @@ def write_rows(
             notes += type_conflicts(frame[own], stored)
             if contents[own].startswith("date"):
                 targets[list(frame).index(own)] = sql_name(own), stored
+            if stored == "TEXT" and contents[own] == "decimal":
+                notes.append(
+                    f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
+                    f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
+                )
     times = {at: name for at, (name, _) in targets.items()}
     rows, warnings = with_stored_time_format(rows, database, table, times)
     rows = with_checked_times(rows, database, table, targets, warnings)

@@ -24,6 +24,16 @@ from vgd_kernel.features.tables.nodes._integers import magnitude
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.model.values.table_values import json_losses
 
+_NESTED: set[type] = {list, dict, np.ndarray}
+_LACKING_TYPES: dict[Format, set[type]] = {
+    "csv": _NESTED | {bytes},
+    "excel": _NESTED | {bytes},
+    "json": {bytes},
+    "jsonl": {bytes},
+    "sqlite": _NESTED,
+}
+"""The values that cannot be read back from a format."""
+
 
 def losses(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     """Yield a warning for each row or column that loses information in a format."""
@@ -32,8 +42,19 @@ def losses(frame: pd.DataFrame, format: Format) -> Iterator[str]:
     for name, column in frame.items():
         if format == "excel":
             yield from _excel_losses(quoted(name), column)
-        elif format in ("json", "jsonl") and strings.is_nested(column):
+        if format in ("json", "jsonl") and strings.is_nested(column):
             yield from json_losses(name, pa.array(column))
+        elif format in _LACKING_TYPES and _cell_types(column) & _LACKING_TYPES[format]:
+            yield (
+                f"Column {quoted(name)} has lists, objects or bytes, which were written as text. "
+                "To keep them, use Parquet."
+            )
+
+
+def _cell_types(column: pd.Series[Any]) -> set[type]:
+    if isinstance(column.dtype, pd.ArrowDtype) and column.dtype.kind != "M":
+        return set(map(type, column.dropna().head(1)))
+    return set(map(type, column)) if column.dtype == object else set()
 
 
 def _excel_losses(name: str, column: pd.Series[Any]) -> Iterator[str]:
@@ -97,19 +118,15 @@ def change_notes(frame: pd.DataFrame, format: Format) -> Iterator[str]:
 
 def _becomes_text(column: pd.Series[Any], format: Format) -> bool:
     """Return whether a format with types stores some of a column's other values as text."""
-    if format not in ("excel", "sqlite"):
-        return False
-    cells = column.dropna().tolist() if column.dtype.kind == "O" else []
-    types = set(map(type, cells))
-    if types & {list, dict, np.ndarray}:
-        return True
-    if format == "sqlite":
-        return column.dtype.kind == "m" or Decimal in types
+    if format != "excel":
+        return format == "sqlite" and column.dtype.kind == "m"
     if column.dtype.kind == "M":
         return bool((column.dt.year < 1900).any())
-    if bytes in types or magnitude(column) >= EXACT_IN_EXCEL:
+    if magnitude(column) >= EXACT_IN_EXCEL:
         return True
-    candidates = [cell for cell in cells if type(cell) in (Decimal, datetime.date)]
+    if column.dtype.kind != "O":
+        return False
+    candidates = [cell for cell in column if type(cell) in (Decimal, datetime.date)]
     return str in map(type, for_excel(pd.Series(candidates, dtype=object)))
 
 
