@@ -36,6 +36,15 @@ def test_text_in_a_numeric_sqlite_column_warns_only_if_it_changes(text, count, t
     assert len(warnings_of([text], tmp_path / "t.sqlite", appends=True)) == count
 
 
+@pytest.mark.parametrize("old", [None, "UTC"])
+@pytest.mark.parametrize("new", [None, "UTC"])
+def test_times_with_and_without_a_zone_in_one_sqlite_column_warn(old, new, tmp_path):
+    path = tmp_path / "t.sqlite"
+    assert not warnings_of([pd.Timestamp("2024-01-01 10:00", tz=old)], path)
+    warnings = warnings_of([pd.Timestamp("2024-01-02 10:00", tz=new), None], path, appends=True)
+    assert len(warnings) == (old != new)
+
+
 def test_text_that_resembles_a_date_is_stored_without_a_warning(tmp_path):
     assert not warnings_of(["03/04/2024"], tmp_path / "t.sqlite")
 

@@ -23,8 +23,8 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
 from vgd_kernel.features.tables.nodes._helpers.strings import for_json, spell_cell, spell_cells
 from vgd_kernel.features.tables.stored_times import (
     fits_float,
-    with_checked_times,
     with_stored_time_format,
+    zone_conflicts,
 )
 
 FORMULA = r"^('+[=+\-@\t\r]|[=@\t\r]|[+\-][\s\S])"
@@ -231,21 +231,20 @@ def write_rows(
     owner = json.dumps(sheet).replace("/", r"\u002f")
     definition = f"/* sheet {owner} */ ({', '.join(columns)})"
     database.execute(f"CREATE TABLE IF NOT EXISTS {table} {definition}")
-    targets = {}
+    times = {}
     for _, name, stored, *_ in database.execute(f"PRAGMA table_info({table})").fetchall():
         for own in (own for own in frame.columns if own.lower() == name.lower()):
             refuse_changed_cells(frame[own], stored)
             notes += type_conflicts(frame[own], stored)
             if contents[own].startswith("date"):
-                targets[list(frame).index(own)] = sql_name(own), stored
+                times[list(frame).index(own)] = sql_name(own)
+                notes += zone_conflicts(frame[own].dropna(), database, table, sql_name(own))
             if stored == "TEXT" and contents[own] == "decimal":
                 notes.append(
                     f'Column "{own}" has decimals, which were stored as exact text. SQL sorts and '
                     f"compares them as numbers only with CAST({sql_name(own)} AS REAL)."
                 )
-    times = {at: name for at, (name, _) in targets.items()}
     rows, warnings = with_stored_time_format(rows, database, table, times)
-    rows = with_checked_times(rows, database, table, targets, warnings)
     names, places = ", ".join(map(sql_name, frame.columns)), ", ".join("?" * len(columns))
     database.executemany(f"INSERT INTO {table} ({names}) VALUES ({places})", rows)  # noqa: S608 - names are quoted
     return warnings + notes
