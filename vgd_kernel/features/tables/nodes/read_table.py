@@ -387,10 +387,13 @@ def preview_of(node: ReadTable, msg: Mapping[str, Any]) -> Preview:
     guesses = dict(reading.guesses)
     if separator := guesses.get("separator"):
         guesses["separator"] = _SEPARATOR_KEYS.get(separator, separator)
+    sheets = list(reading.sheets)
+    if guesses.get("format") == "excel":
+        sheets.append("*")
     return Preview(
         table=reading.frame,
         guesses=guesses,
-        offers={"sheet": reading.sheets + ["*"] * (guesses.get("format") == "excel")},
+        offers={"sheet": sheets},
         notes=[*reading.warnings, *reading.notes],
         is_cut=reading.is_cut,
         lines=reading.lines,

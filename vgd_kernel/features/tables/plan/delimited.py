@@ -266,7 +266,9 @@ def _add_column(layout: _Layout, name: str, rule: Rule, dtype: Any) -> None:
     elif dtype.name.startswith("decimal"):
         precision, scale = dtype.pyarrow_dtype.precision, dtype.pyarrow_dtype.scale
         whole = f"[1-9][0-9]{{0,{precision - scale - 1}}}" if precision > scale else "0"
-        cell = f"-?(?:0|{whole})" + f"(?:[{layout.decimal}][0-9]{{1,{scale}}})?" * bool(scale)
+        cell = f"-?(?:0|{whole})"
+        if scale:
+            cell += f"(?:[{layout.decimal}][0-9]{{1,{scale}}})?"
         layout.schema[name] = pl.Decimal(precision, scale)
     elif dtype.kind == "f" and not is_code_name(name):
         cell = float_pattern(layout.decimal)
@@ -294,8 +296,13 @@ def _date_notation(formats: Sequence[str], dtype: Any) -> tuple[str, str] | None
         return None
     fraction = "[0-9]{1,9}" if "[ns" in str(dtype) else "[0-9]{1,6}0{0,3}"
     cell = f"{day}{gap}(?:[01][0-9]|2[0-3]):[0-5][0-9]"
-    cell += f":[0-5][0-9](?:[.]{fraction})?" * bool(seconds) + f"(?:{UTC})" * bool(zone)
-    return cell, f"%Y-%m-%d{gap}%H:%M" + ":%S" * bool(seconds)
+    time_format = f"%Y-%m-%d{gap}%H:%M"
+    if seconds:
+        cell += f":[0-5][0-9](?:[.]{fraction})?"
+        time_format += ":%S"
+    if zone:
+        cell += f"(?:{UTC})"
+    return cell, time_format
 
 
 def _text(separator: str, alternative: str) -> str:

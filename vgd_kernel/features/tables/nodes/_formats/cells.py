@@ -75,11 +75,8 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
     counts = Counter(map(type, cells))
     if counts.keys() & {list, dict, bytes}:
         return Column(name, objects=cells)
-    if datetime.time in counts and counts.keys() & {datetime.date, datetime.datetime}:
-        counts = Counter(map(type, cells := with_late_times(cells)))
-    if datetime.timedelta in counts and datetime.time in counts:  # formatted as [h]:mm and h:mm
-        cells = [_since_midnight(cell) if type(cell) is datetime.time else cell for cell in cells]
-        counts = Counter(map(type, cells))
+    if datetime.time in counts:
+        cells, counts = _align_times(cells, counts)
     kinds = Counter[str]()
     for each in counts.keys() & _KINDS.keys():
         kinds[_KINDS[each]] += counts[each]
@@ -99,12 +96,30 @@ def column_of(name: str, cells: Sequence[Any], *, is_exact: bool = False) -> Col
             texts = [cell or None for cell in cells]
         else:
             texts = [None if type(cell) in own else text_of(cell) or None for cell in cells]
-        try:
-            column.texts = pa.chunked_array([pa.array(texts, TEXT)])
-        except UnicodeEncodeError:  # a lone surrogate, which JSON allows
-            whole = [text and text.encode(errors="replace").decode() for text in texts]
-            column.texts, column.objects = pa.chunked_array([pa.array(whole, TEXT)]), None
+        _set_texts(column, texts)
     return column
+
+
+def _align_times(
+    cells: Sequence[Any], counts: Counter[type]
+) -> tuple[Sequence[Any], Counter[type]]:
+    """Reconcile times of day with the dates or durations among them, and recount the types."""
+    if counts.keys() & {datetime.date, datetime.datetime}:
+        cells = with_late_times(cells)
+        counts = Counter(map(type, cells))
+    if datetime.timedelta in counts and datetime.time in counts:  # formatted as [h]:mm and h:mm
+        cells = [_since_midnight(cell) if type(cell) is datetime.time else cell for cell in cells]
+        counts = Counter(map(type, cells))
+    return cells, counts
+
+
+def _set_texts(column: Column, texts: list[Any]) -> None:
+    """Give a column its strings, replacing the characters that UTF-8 cannot encode."""
+    try:
+        column.texts = pa.chunked_array([pa.array(texts, TEXT)])
+    except UnicodeEncodeError:  # a lone surrogate, which JSON allows
+        whole = [text and text.encode(errors="replace").decode() for text in texts]
+        column.texts, column.objects = pa.chunked_array([pa.array(whole, TEXT)]), None
 
 
 def with_late_times(cells: Sequence[Any]) -> Sequence[Any]:

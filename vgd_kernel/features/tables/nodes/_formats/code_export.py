@@ -74,7 +74,8 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
 def _listing(location: str, parts: list[Part]) -> str:
     suffix = Path(parts[0][0].origin).suffix
     pattern = str(Path(location, f"*{suffix}")) if Path(location).is_dir() else location
-    return f"in_order(glob({literal(pattern)}{', recursive=True' * ('**' in pattern)}))"
+    recursive = ", recursive=True" if "**" in pattern else ""
+    return f"in_order(glob({literal(pattern)}{recursive}))"
 
 
 def _loop(
@@ -237,7 +238,14 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
     if rule.kind == "native" or (rule.has_own_values and rule.kind != "text"):
         kinds = _KINDS.get(column.dtype.kind)
         return f"as_values({code}, {', '.join(map(literal, kinds))})" if kinds else code
-    code += '.str.normalize("NFKC")' * (NARROW in rule.steps)
+    if NARROW in rule.steps:
+        code += '.str.normalize("NFKC")'
+    return _parsing(code, name, reading, options)
+
+
+def _parsing(code: str, name: str, reading: Reading, options: Options) -> str:
+    """Return the call of the `script_reading` function that parses a column of strings."""
+    rule, column = reading.rules[name], reading.frame[name]
     arguments: dict[str, Any] = {"is_set": bool(options.types.get(name))}
     if rule.kind == "text":
         arguments["is_set"] |= has_only_values(column) or bool(column.isin(TEXT_MARKERS).any())
@@ -246,10 +254,7 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
         arguments["is_exact"] = is_exact and not rule.has_own_values
     elif rule.kind == "number":
         code = f"plain_codes({code})" if is_code_name(name) and not arguments["is_set"] else code
-        decimal = _decimal(name, reading, options)
-        sure = "." * (decimal == "." and reading.guesses.get("separator") != ";")
-        is_sure = options.decimal or (rule.is_settled and (rule.thousands or not sure))
-        arguments |= {"decimal": decimal, "sure": ".," if is_sure else sure, "unit": rule.unit}
+        arguments |= _number_arguments(name, reading, options)
     elif rule.kind == "date":
         for step in (step for step in rule.steps if step not in (TRIM, NARROW)):
             code += f".str.replace({', '.join(map(literal, step))}, regex=True)"
@@ -262,6 +267,16 @@ def _conversion(code: str, name: str, reading: Reading, options: Options) -> str
         arguments = {"words": words}
     keywords = "".join(f", {key}={literal(value)}" for key, value in arguments.items() if value)
     return f"as_{rule.kind}s({code}{keywords})"
+
+
+def _number_arguments(name: str, reading: Reading, options: Options) -> dict[str, Any]:
+    """Return the notation for `as_numbers`; ``sure`` has the separators that are unambiguous."""
+    rule = reading.rules[name]
+    decimal = _decimal(name, reading, options)
+    sure = "." if decimal == "." and reading.guesses.get("separator") != ";" else ""
+    if options.decimal or (rule.is_settled and (rule.thousands or not sure)):
+        sure = ".,"
+    return {"decimal": decimal, "sure": sure, "unit": rule.unit}
 
 
 def _call(start: str, path: str, arguments: dict[str, Any]) -> str:

@@ -139,7 +139,9 @@ def _plain_dates(texts: Any, *, is_forced: bool) -> tuple[Any, Rule] | None:
     if is_forced and not zone:
         pattern = r"^(?:[1-9]\d{3}|0[1-9]\d\d|00[1-9]\d|000[1-9])-\d\d-\d\d"
     if first[10:11] in ("T", " "):
-        pattern += first[10] + r"\d\d:\d\d:[0-5]\d(\.\d{1,9})?" + f"({UTC})" * bool(zone)
+        pattern += first[10] + r"\d\d:\d\d:[0-5]\d(\.\d{1,9})?"
+        if zone:
+            pattern += f"({UTC})"
     if not pc.all(pc.match_substring_regex(texts, pattern + "$")).as_py():
         return None
     others = texts.filter(pc.not_equal(pc.binary_length(texts), len(first)))

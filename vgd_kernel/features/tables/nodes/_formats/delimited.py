@@ -102,8 +102,9 @@ def read_delimited(path: Path, options: Options, reading: Reading) -> Cells:
         attempt = Reading(guesses=copy.copy(reading.guesses))
         with contextlib.suppress(pa.ArrowInvalid, TableError):
             cells = _read_large(path, options, attempt)
-        for each in fields(Reading)[1:] if cells else ():
-            setattr(reading, each.name, getattr(attempt, each.name))
+        if cells:  # a failed attempt must leave no remarks or guesses behind
+            for each in fields(Reading)[1:]:
+                setattr(reading, each.name, getattr(attempt, each.name))
     if cells is None:
         data = path.read_bytes()
         encoding = encoding_of(data, options.encoding, is_whole=True)
@@ -256,12 +257,9 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
     size, head = file.size(), file.read_at(SAMPLE_BYTES, 0)
     text = decoded(head, "utf-8", is_whole=False)
     _refuse_binary(text[:8192])
-    dialect = dialect_of(text, options)
-    if '\\"' in text:
-        if not (dialect := split(text[: text.rfind("\n")], dialect)[1]).escape:
-            return None
-    elif line := escaped_line(file):
-        dialect = split(line.decode(errors="replace"), dialect)[1]
+    dialect = _dialect_with_escapes(file, text, options)
+    if dialect is None:
+        return None
     rows, lines = first_rows(text, dialect, (options.header_row or 0) + 3 * END_ROWS)
     if dialect.is_padded or not dialect.separator.isascii() or len(rows) < 5:
         return None
@@ -305,11 +303,27 @@ def _read_utf8(file: Any, encoding: str, options: Options, reading: Reading) -> 
         texts = re.findall(blank, file.read_at(end - start, start))
         if options.keeps_types or len(texts) != len(empty):
             return None
-        pairs = zip(empty, texts, strict=True)
-        records = [number for number, text in pairs if text.strip(b'"\r\n') or not names[1:]]
-        inner = [number for number in records if names[1:] or number < cells.rows[-1]]
-        report_empty_rows(inner, len(names), options, reading)
+        report_empty_rows(_empty_records(cells, empty, texts), len(names), options, reading)
     return cells
+
+
+def _dialect_with_escapes(file: Any, text: str, options: Options) -> Dialect | None:
+    """Return the dialect of a file that starts with `text`, or None if its escapes are unclear."""
+    dialect = dialect_of(text, options)
+    if '\\"' in text:
+        if not (dialect := split(text[: text.rfind("\n")], dialect)[1]).escape:
+            return None
+    elif line := escaped_line(file):
+        dialect = split(line.decode(errors="replace"), dialect)[1]
+    return dialect
+
+
+def _empty_records(cells: Cells, numbers: Sequence[int], lines: list[bytes]) -> list[int]:
+    """Return the numbers of the dropped rows that may be data, unlike blank lines."""
+    if len(cells.columns) > 1:
+        return [number for number, line in zip(numbers, lines, strict=True) if line.strip(b'"\r\n')]
+    # In a single column, a blank line before the last row may be a missing value.
+    return [number for number in numbers if number < cells.rows[-1]]
 
 
 def escaped_line(file: Any) -> bytes:

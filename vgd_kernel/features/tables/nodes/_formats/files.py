@@ -207,9 +207,11 @@ def _has_labels(index: Any) -> bool:
 
 def utc_times(footer: Any) -> list[str]:
     """Warn of Parquet time columns in UTC, except in Arrow's files, which may mark all that way."""
+    if b"ARROW:schema" in (footer.metadata or {}):
+        return []
     return [
         f"Column {quoted(column.path)} has times of day in UTC, which were read without the zone."
-        for column in (() if b"ARROW:schema" in (footer.metadata or {}) else footer.schema)
+        for column in footer.schema
         if str(column.logical_type).startswith("Time(isAdjustedToUTC=true")
     ]
 
@@ -217,7 +219,9 @@ def utc_times(footer: Any) -> list[str]:
 def _with_map_zones(table: Any, metadata: dict[bytes, bytes]) -> Any:
     """Return an Arrow table with the stored time zones in its maps; Arrow 18 reads them as UTC."""
     stored = base64.b64decode(metadata.get(b"ARROW:schema", b""))
-    for field in pa.ipc.read_schema(pa.py_buffer(stored)) if stored else ():
+    if not stored:
+        return table
+    for field in pa.ipc.read_schema(pa.py_buffer(stored)):
         if (at := table.schema.get_field_index(field.name)) >= 0:
             own, other = (re.findall(r"tz=[^]]+", str(x.type)) for x in (field, table[at]))
             if own != other and len(own) == len(other):

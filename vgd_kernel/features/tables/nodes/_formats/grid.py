@@ -48,7 +48,7 @@ def cells_of(
     end = len(rows) - footer
     lines = lines or range(1, len(rows) + 1)
     by_line = dict(zip(lines, rows, strict=True))
-    numbers, data, long, short, excess = [], [], [], [], []
+    numbers, data = [], []
     empty = [lines[number - 1] for number in _empty_records(rows[:end], header, options)]
     if records := set(empty if options.keeps_types else ()):
         reading.irregularity = "it has empty rows"
@@ -64,24 +64,46 @@ def cells_of(
             reading.notes.append(f"Row {number} repeats the header and was skipped.")
             reading.irregularity = "its header is repeated"
         else:
-            if len(row) > width and (beyond := filled(row[width:])):
-                long.append(number)
-                excess.append(beyond[-1] + 1)
-            elif len(row) < width and any(header.names[len(row) :] if header.height else "?"):
-                short.append(number)
             numbers.append(number)
             data.append(row)
+    added = _check_widths(dict(zip(numbers, data, strict=True)), by_line, header, options, reading)
+    header, width = replace(header, names=[*header.names, *[""] * added]), width + added
+    names = column_names(header, reading)
+    data = [row if len(row) == width else [*row, *[""] * width][:width] for row in data]
+    by_column = zip(*data, strict=True) if data else [()] * width
+    columns = [column_of(name, cells) for name, cells in zip(names, by_column, strict=True)]
+    describe(header, names, rows, footer, reading)
+    return Cells(columns, numbers, total=(lines[end], rows[end]) if is_in_doubt else None)
+
+
+def _check_widths(
+    data: dict[int, Row],
+    by_line: dict[int, Row],
+    header: Header,
+    options: Options,
+    reading: Reading,
+) -> int:
+    """Report the rows that do not fit the header; return how many columns must be added.
+
+    Args:
+        data: The rows that are kept, by line number.
+        by_line: All rows, as the file has them.
+    """
+    width = len(header.names)
+    long, short, excess = [], [], []
+    for number, row in data.items():
+        if len(row) > width and (beyond := filled(row[width:])):
+            long.append(number)
+            excess.append(beyond[-1] + 1)
+        elif len(row) < width and any(header.names[len(row) :] if header.height else "?"):
+            short.append(number)
 
     def bad_rows(wrong: list[int]) -> BadRows:
         first = {number: by_line[number] for number in wrong[:_NAMED_ROWS]}
         return file_rows(first, header.names, count=len(wrong))
 
-    padded = [number for number in numbers if len(by_line[number]) > width]
-    if not long and 10 * len(padded) < len(data):  # a doubled separator pushed out an empty cell
-        shifted = [number for number in padded if "" in by_line[number][: width - 1]]
-        if shifted:
-            places = row_numbers(shifted[:_NAMED_ROWS], len(shifted))
-            reading.warnings.append(f"Cells may be shifted by an extra separator in {places}.")
+    if not long:
+        _report_shifted(list(data), by_line, width, reading)
     added = max(excess, default=0)
     is_misread = sum(cells > 1 for cells in excess) > max(1, len(data) / 5)
     if is_misread or (added - 1) * len(data) > _MAX_ADDED_CELLS:
@@ -107,13 +129,19 @@ def cells_of(
         elif wrong:
             places = row_numbers(wrong[:_NAMED_ROWS], len(wrong)).capitalize()
             reading.warnings.append(f"{places} have {amount} than {width} cells; {outcomes}.")
-    header, width = replace(header, names=[*header.names, *[""] * added]), width + added
-    names = column_names(header, reading)
-    data = [row if len(row) == width else [*row, *[""] * width][:width] for row in data]
-    by_column = zip(*data, strict=True) if data else [()] * width
-    columns = [column_of(name, cells) for name, cells in zip(names, by_column, strict=True)]
-    describe(header, names, rows, footer, reading)
-    return Cells(columns, numbers, total=(lines[end], rows[end]) if is_in_doubt else None)
+    return added
+
+
+def _report_shifted(
+    numbers: list[int], by_line: dict[int, Row], width: int, reading: Reading
+) -> None:
+    """Warn if, in a few rows, a doubled separator seems to have pushed out an empty last cell."""
+    padded = [number for number in numbers if len(by_line[number]) > width]
+    if 10 * len(padded) < len(numbers):
+        shifted = [number for number in padded if "" in by_line[number][: width - 1]]
+        if shifted:
+            places = row_numbers(shifted[:_NAMED_ROWS], len(shifted))
+            reading.warnings.append(f"Cells may be shifted by an extra separator in {places}.")
 
 
 def _empty_records(rows: Sequence[Row], header: Header, options: Options) -> list[int]:

@@ -197,18 +197,11 @@ def _holds_units(rows: Sequence[Row]) -> bool:
 
 
 def _guess(rows: Sequence[Row], merges: Sequence[Merge]) -> tuple[int, int]:
+    """Return the first row of the header and its height, which is 0 if there is no header."""
     places = [[] if is_comment(row) else filled(row) for row in rows]
     sizes = Counter(len(each) for each in places if each) or Counter([0])
     usual = max(sizes, key=lambda size: (sizes[size] * size, size))
-    least = usual if usual < 3 else usual - 1  # the corner of a header is often empty
-    at = next(
-        (
-            at
-            for at, each in enumerate(places)
-            if len(each) >= least and not _is_preamble(rows, places, at, usual)
-        ),
-        0,
-    )
+    at = _first_full_row(rows, places, usual)
     if not _is_header(rows[at], rows[at + 1 : at + 21]):
         above = [up for up in range(at) if len(places[up]) > 1 or (places[up] and usual < 3)]
         names = [up for up in above if _is_header(rows[up], rows[up + 1 : up + 21])]
@@ -217,14 +210,33 @@ def _guess(rows: Sequence[Row], merges: Sequence[Merge]) -> tuple[int, int]:
         if not names:
             return next(up for up in range(at + 1) if up in above or up == at), 0
         at = names[-1]
+    if _is_split_title(rows, places, at):
+        return at + 1, 1
+    return _header_around(rows, at, merges)
+
+
+def _first_full_row(rows: Sequence[Row], places: list[list[int]], usual: int) -> int:
+    """Return the first row after the preamble that has about the `usual` number of cells."""
+    least = usual if usual < 3 else usual - 1  # the corner of a header is often empty
+    for at, each in enumerate(places):
+        if len(each) >= least and not _is_preamble(rows, places, at, usual):
+            return at
+    return 0
+
+
+def _is_split_title(rows: Sequence[Row], places: list[list[int]], at: int) -> bool:
+    """Return whether a row is a title that contains separators, with the header below it."""
     below = rows[at + 2 : at + 22]
-    if (
+    return bool(
         below
         and {len(row) for row in below if row} == {len(rows[at + 1])}
         and len(rows[at]) > len(rows[at + 1]) == len(places[at + 1])
         and _heads_values(rows[at + 1], below)
-    ):
-        return at + 1, 1  # a title that contains separators
+    )
+
+
+def _header_around(rows: Sequence[Row], at: int, merges: Sequence[Merge]) -> tuple[int, int]:
+    """Extend a header row to at most three rows; return the first one and their number."""
     start, end = at, at + 1
     while start and end - start < 3 and _spans(rows, start - 1, start, merges):
         start -= 1
@@ -427,19 +439,27 @@ def _classify(rows: Sequence[Row], body: Sequence[Row]) -> _Verdict:
         is_second = _is_summary(before) and is_plain_label(first)
         return "maybe note" if is_second or (_divider(rows) and not values) else "maybe total"
     if len(places) == 1 and not (is_value(row[places[0]]) or first.lower() in ("true", "false")):
-        is_marked, divider = _MARKUP.match(first) or _NOTE.match(first), _divider(rows)
-        if divider == "gap" and not is_marked:
-            return _after_gap(first, places[0], body)
-        if divider or (len(row) == 1 and is_marked):
-            return "note"
-        if _NOTE.match(first) or is_plain_label(first) or (places[0] in values and " " in first):
-            return "maybe note"
-        return "maybe data" if len(first.split()) >= SENTENCE_WORDS else "data"
+        return _classify_lone_text(rows, body, values)
     if is_comment(row) and len(row) != width:
         return "note" if _divider(rows) else "maybe note"
     usual = [at for at, n in Counter(at for each in body for at in filled(each)).items() if n > 1]
     is_unlabelled = places[0] > min(usual, default=places[0]) and set(places) <= values
     return "maybe total" if is_unlabelled else "data"
+
+
+def _classify_lone_text(rows: Sequence[Row], body: Sequence[Row], values: set[int]) -> _Verdict:
+    """Classify a last row whose only cell is text; `values` are the body's `value_columns`."""
+    row = rows[-1]
+    place = filled(row)[0]
+    text = text_of(row[place]).strip()
+    is_marked, divider = _MARKUP.match(text) or _NOTE.match(text), _divider(rows)
+    if divider == "gap" and not is_marked:
+        return _after_gap(text, place, body)
+    if divider or (len(row) == 1 and is_marked):
+        return "note"
+    if _NOTE.match(text) or is_plain_label(text) or (place in values and " " in text):
+        return "maybe note"
+    return "maybe data" if len(text.split()) >= SENTENCE_WORDS else "data"
 
 
 def _after_gap(text: str, at: int, body: Sequence[Row]) -> _Verdict:

@@ -63,7 +63,9 @@ def value_text(value: Any) -> str | None:
     """Return a value as its folder shows it."""
     if isinstance(value, datetime.datetime):
         return str(value).removesuffix(" 00:00:00")
-    return None if value is None else str(value).lower() if type(value) is bool else str(value)
+    if type(value) is bool:
+        return str(value).lower()
+    return None if value is None else str(value)
 
 
 def key_value(text: str | None) -> Any:

@@ -124,7 +124,9 @@ def _decoder(real: Any, reading: Reading) -> Callable[[str], Any]:
 
     def to_object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
         result = dict(pairs)
-        for key, value in pairs if len(result) < len(pairs) else ():
+        if len(result) == len(pairs):
+            return result
+        for key, value in pairs:
             if key not in repeated and value is not result[key] and value != result[key]:
                 repeated.add(key)
                 reading.warnings.append(
@@ -335,6 +337,14 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
         )
     by_column = zip(*rows, strict=True) if rows else [()] * len(names)
     columns = [column_of(*each, is_exact=True) for each in zip(names, by_column, strict=True)]
+    _apply_declared_types(columns, declared, len(rows), options, reading)
+    return Cells(columns, range(1, len(rows) + 1), decimal=".")
+
+
+def _apply_declared_types(
+    columns: list[Column], declared: dict[str, str], height: int, options: Options, reading: Reading
+) -> None:
+    """Convert columns of `height` rows to their declared types, which SQLite does not enforce."""
     changed = []
     for column in columns:
         stored = declared.get(column.name, "").upper()
@@ -353,10 +363,10 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
                 f"Column {quoted(column.name)} is declared as {stored}, but not all its values fit "
                 "that type, so they were read as they are stored."
             )
-        if kind and column.texts is not None and column.texts.null_count == len(rows):
-            column.values = column.values or pa.chunked_array([pa.nulls(len(rows), kind)])
+        if kind and column.texts is not None and column.texts.null_count == height:
+            column.values = column.values or pa.chunked_array([pa.nulls(height, kind)])
         is_declared_text = not kind and re.search("CHAR|CLOB|TEXT", stored)
-        is_empty = column.values is None and getattr(column.texts, "null_count", -1) == len(rows)
+        is_empty = column.values is None and getattr(column.texts, "null_count", -1) == height
         if is_declared_text and is_empty:
             reading.empty_texts.add(column.name)
     if changed:
@@ -364,12 +374,11 @@ def read_database(path: Path, options: Options, reading: Reading) -> Cells:
             f"The declared type (DECIMAL, BOOLEAN or DATE) of {listed(changed, 50)} was not kept. "
             f"To keep it, turn on {KEEP_TYPES}."
         )
-    return Cells(columns, range(1, len(rows) + 1), decimal=".")
 
 
 def _read_seconds(column: Column, options: Options, reading: Reading) -> None:
     """Convert the durations that the sql node has stored, if asked to."""
-    kind = options.types.get(column.name, "duration" * options.keeps_types)
+    kind = options.types.get(column.name, "duration" if options.keeps_types else "")
     if kind == "duration" and column.values is not None:
         microseconds = pc.round(pc.multiply(column.values.cast(pa.float64(), safe=False), 1e6))
         column.values = microseconds.cast(pa.int64()).cast(pa.duration("us"))

@@ -183,7 +183,8 @@ def as_numbers(
     cells = ungrouped(cells, decimal)
     if unit == "%" or cells.str.contains("[.eEf]").any():
         require_cells(cells, ~cells.str.match(r"-?\d{14}") | is_set, "fewer digits")
-        return (cells + "e-2" * (unit == "%")).astype("float64")
+        exponent = "e-2" if unit == "%" else ""
+        return (cells + exponent).astype("float64")
     numbers = [None if pd.isna(cell) else int(cell) for cell in cells]
     return narrowed(pd.Series(numbers, cells.index, dtype="Int64"))
 

@@ -74,22 +74,30 @@ def _separator(sample: str, quote: str) -> str:
         except csv.Error:
             continue
         rows = rows[:-1] if rows[3:] else rows  # the sample may end within it
-        widths = Counter(len(row) for row in rows if len(row) > 1)
-        if not widths:
-            continue
-        share = widths.most_common(1)[0][1] / len(rows)
-        has_values = any(is_value(cell) for row in rows[1:6] for cell in row)
-        is_named = len(rows[0]) > 1 and not any(map(is_value, rows[0]))
-        if is_named and separator == "," and '"' not in lines[0]:  # `Rent;-850,00` is no header
-            is_named = not any(map(is_value, re.split(r"[,;\t|]", lines[0])))
-        if separator in USUAL and (share >= 0.5 or is_named or has_values):
-            scores[separator] = share + 0.1 * is_named * (len(rows[0]) in widths and share > 0.5)
-        elif (share == 1 and is_named and rows[1:] and (has_values or separator not in ": ")) or (
-            separator == " " and _is_spaced(lines)
-        ):
-            scores[separator] = 0.4
+        if score := _score(separator, rows, lines):
+            scores[separator] = score
     unused = next((each for each in ",;\t|" if each not in sample), "\x1f")
     return max(scores, key=scores.__getitem__, default=unused)
+
+
+def _score(separator: str, rows: list[list[str]], lines: list[str]) -> float:
+    """Rate how much `lines` look like a table when split into `rows`; 0 rules the separator out."""
+    widths = Counter(len(row) for row in rows if len(row) > 1)
+    if not widths:
+        return 0
+    share = widths.most_common(1)[0][1] / len(rows)
+    has_values = any(is_value(cell) for row in rows[1:6] for cell in row)
+    is_named = len(rows[0]) > 1 and not any(map(is_value, rows[0]))
+    if is_named and separator == "," and '"' not in lines[0]:  # `Rent;-850,00` is no header
+        is_named = not any(map(is_value, re.split(r"[,;\t|]", lines[0])))
+    if separator in USUAL and (share >= 0.5 or is_named or has_values):
+        has_fitting_header = is_named and len(rows[0]) in widths and share > 0.5
+        return share + 0.1 if has_fitting_header else share
+    # A rare separator needs more evidence, and loses to a usual one that fits half of the rows.
+    is_regular = share == 1 and is_named and rows[1:] and (has_values or separator not in ": ")
+    if is_regular or (separator == " " and _is_spaced(lines)):
+        return 0.4
+    return 0
 
 
 def _is_spaced(lines: list[str]) -> bool:

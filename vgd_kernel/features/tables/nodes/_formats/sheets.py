@@ -75,8 +75,10 @@ def write_sheet(
         sheets = {each.getAttribute("name"): each for each in book.find(_BOOK, "sheet")}
         if not title and len(sheets) == 1 and not appends:
             write_workbook(frame, path, "Sheet1")
+            if "Sheet1" in sheets:
+                return []
             text = f"The workbook was replaced, with its sheet {listed([*sheets])}."
-            return [f'{text} Set "Sheet or table" to keep other sheets.'] * ("Sheet1" not in sheets)
+            return [f'{text} Set "Sheet or table" to keep other sheets.']
         title = _title(title, list(sheets))
         if title in sheets:
             part = _part_of(book, sheets[title])
@@ -92,11 +94,12 @@ def write_sheet(
     name = re.escape(escape(title).replace("'", "''"))
     formula = re.compile(rf"<f\b[^<]*(?<!\w){name}(?:'|&apos;)?!".encode())
     others = (xml for key, xml in book.parts.items() if key != part and "worksheets/" in key)
-    stale = (
+    if not any(map(formula.search, others)):
+        return []
+    return [
         f"Formulas that refer to sheet {quoted(title)} keep their old results until a spreadsheet "
         "application recalculates the workbook."
-    )
-    return [stale] * any(map(formula.search, others))
+    ]
 
 
 def sheet_titles(path: Path) -> dict[str, str]:
@@ -248,7 +251,9 @@ def _resize_table(book: _Package, part: str, frame: pd.DataFrame, last: int) -> 
     """Let an Excel table on the sheet end at the last row, if it has the same columns."""
     folder, name = posixpath.split(part)
     links = f"{folder}/_rels/{name}.rels"
-    for link in book.find(links, "Relationship") if links in book.parts else ():
+    if links not in book.parts:
+        return
+    for link in book.find(links, "Relationship"):
         if not link.getAttribute("Type").endswith(("/table", "/pivotTable")):
             continue
         target = _target(link, folder)

@@ -158,7 +158,9 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
         raise _not_found(location, path, guard)
     for name in names:  # a table without one of its files would be a wrong result
         guard.check_path(name)
-    warnings += _unread_key(base) + (_DELTA_LAKE,) * (base / "_delta_log").is_dir()
+    warnings += _unread_key(base)
+    if (base / "_delta_log").is_dir():
+        warnings += (_DELTA_LAKE,)
     leaves = (x for x in {Path(name).parent for name in names} if "=" in x.name)
     roots = {next(x for x in leaf.parents if "=" not in x.name) for leaf in leaves}
     unread = (x for root in roots - {path} for x in _partition_paths(root, guard))
@@ -171,19 +173,24 @@ def local_sources(location: str, guard: Guard) -> list[Source]:
 
 def _unread_key(folder: Path) -> tuple[str, ...]:
     """Warn if the folder in which reading starts is a partition."""
+    if "=" not in folder.name or not is_partitioned(f"{folder.name}/file"):
+        return ()
     text = (
         f"The folder {folder.name} gives no column, because the path has no wildcard in or before "
         "it. To get the column, read the folder above it and filter the rows."
     )
-    return (text,) * ("=" in folder.name and is_partitioned(f"{folder.name}/file"))
+    return (text,)
 
 
 def _partition_paths(folder: Path, guard: Guard) -> Iterator[str]:
     """Yield a dummy path in every partition, so that key types do not depend on the files read."""
-    for each in folder.glob("*=*/") if guard.allows_path(folder) else ():
+    if not guard.allows_path(folder):
+        return
+    for each in folder.glob("*=*/"):
         if guard.allows_path(each) and any(each.glob("*")):
             yield f"{each.name}/file"
-            yield from () if each.is_symlink() else _partition_paths(each, guard)
+            if not each.is_symlink():
+                yield from _partition_paths(each, guard)
 
 
 def partition_files(folder: Path, guard: Guard) -> Iterator[Path]:
@@ -221,8 +228,10 @@ def _skipped_folders(contents: Mapping[str, Iterable[Path | str]]) -> tuple[str,
         for name, files in contents.items()
         if not re.match(r"[._]|.*=", name) and _tables(map(str, islice(files, 100)))
     )
+    if not names:
+        return ()
     advice = "To choose the files, use a pattern such as folder/**/*.parquet or folder/*.csv."
-    return (f"The tables in subfolders were not read: {listed(names)}. {advice}",) * bool(names)
+    return (f"The tables in subfolders were not read: {listed(names)}. {advice}",)
 
 
 def _described(relatives: list[str], others: Iterable[str] = ()) -> list[tuple[str, Constants]]:

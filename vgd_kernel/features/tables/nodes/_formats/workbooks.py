@@ -99,7 +99,7 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
         rows, merges = sheet.to_python(skip_empty_area=False), sheet.merged_cell_ranges or []
     reading.guesses["sheet"] = reading.arguments["sheet_name"] = sheet.name
     if not options.sheet and reading.sheets[1:]:
-        others = [x + " (hidden)" * (x not in shown) for x in reading.sheets if x != sheet.name]
+        others = [x if x in shown else f"{x} (hidden)" for x in reading.sheets if x != sheet.name]
         reading.notes.append(
             f"Sheet {quoted(sheet.name)} was read. Other sheets: {listed(others)}."
         )
@@ -108,7 +108,9 @@ def read_workbook(path: Path, options: Options, reading: Reading) -> Cells:
     reading.units |= {name: units[at] for at, name in enumerate(header.names, 1) if at in units}
     repeated = set[str]()
     for (top, left), (bottom, _) in merges:
-        for below in rows[top + 1 : bottom + 1] if top >= header.end else ():
+        if top < header.end:
+            continue
+        for below in rows[top + 1 : bottom + 1]:
             if left < len(below):  # a cell that spans rows is the value of each
                 below[left] = rows[top][left]
                 reading.irregularity = "it has cells merged across rows"
@@ -143,8 +145,11 @@ def _restore(path: Path, name: str, rows: list[list[Any]], reading: Reading) -> 
                 marks |= {mark for mark, pattern in _DROPPED_CONTENT.items() if pattern.search(xml)}
                 if part == "xl/styles.xml":
                     symbols = set(_UNIT.findall(html.unescape(xml.decode(errors="replace"))))
-                    symbols.update("$" * bool(re.search(rb'<xf numFmtId="(?:[5-8]|4[24])"', xml)))
-                    marks.update(["units"] * (len(symbols) > 1))
+                    # The built-in currency formats have a number, but no text with a symbol.
+                    if re.search(rb'<xf numFmtId="(?:[5-8]|4[24])"', xml):
+                        symbols.add("$")
+                    if len(symbols) > 1:
+                        marks.add("units")
     if "formula" in marks:
         reading.warnings.append(
             "The workbook contains formulas that were never calculated, so their cells are empty. "
