@@ -290,7 +290,9 @@ def identity_headers(handler: Any, place: ServerPlace) -> dict[str, str]:
     """Return the headers that identify the user to another server."""
     if place.token:
         return {"Authorization": f"token {place.token}", HEADER: person_of(handler).header()}
-    # JupyterHub users authenticate there with their own token.
+    # JupyterHub users authenticate there with their own token. That server masks for them, and
+    # masking here again would hide the values that were released there.
+    handler.is_masked_elsewhere = True
     token = handler.identity_provider.hub_auth.get_token(handler)
     return {"Authorization": f"token {token}", "X-Real-IP": str(handler.request.remote_ip)}
 

@@ -19,6 +19,8 @@ class ExtensionHooks(NamedTuple):
             answered or refused it.
         definitions: Gets the platform and the names in a viewer's request, in a thread. For each
             item that may hold secrets, it yields a version and a function that loads it.
+        releases: Gets the store, in a thread. It returns a function that tests whether an owner
+            has released a hidden value to viewers.
     """
 
     link: Callable[[Any], None] | None = None
@@ -26,6 +28,7 @@ class ExtensionHooks(NamedTuple):
     around_change: Callable[[Any, Callable[[], Awaitable[Any]]], Awaitable[Any]] | None = None
     after_change: Callable[[Any, str], None] | None = None
     definitions: Callable[..., Iterable[tuple[Hashable, Callable[[], Any]]]] | None = None
+    releases: Callable[[Any], Callable[[str], bool]] | None = None
 
 
 @cache

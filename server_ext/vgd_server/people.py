@@ -37,6 +37,7 @@ class Person:
             because it used a cookie or accesses a share.
         is_guest: They can access only what is shared with them in the space.
         may_edit: The permissions to edit that they lack only because the request used a cookie.
+        has_confirmed_share: They are a guest whose share shows data and released values.
     """
 
     username: str
@@ -47,10 +48,12 @@ class Person:
     is_partial: bool = False
     is_guest: bool = False
     may_edit: tuple[str, ...] = ()
+    has_confirmed_share: bool = False
 
     def header(self) -> str:
-        """Return the person as the value of `HEADER`; older releases do not know `may_edit`."""
-        return json.dumps({k: v for k, v in asdict(self).items() if v or k != "may_edit"})
+        """Return the person as the value of `HEADER`; older releases lack the newer fields."""
+        newer = ("may_edit", "has_confirmed_share")
+        return json.dumps({k: v for k, v in asdict(self).items() if v or k not in newer})
 
 
 def person_of(handler: Any) -> Person:

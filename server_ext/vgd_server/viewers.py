@@ -3,6 +3,9 @@
 `vgd_server.access` applies it to all routes. It hides values by their place (`hidden_values`), and
 the likely secrets in the space's flows and jobs wherever they appear, because logs and messages
 repeat them without their names.
+
+Data (tables, charts, results and outputs) hides only secrets. Everything else also hides values
+that look random, unless an owner has released them.
 """
 
 from __future__ import annotations
@@ -10,6 +13,7 @@ from __future__ import annotations
 import asyncio
 import base64
 import contextlib
+import copy
 import html
 import io
 import json
@@ -17,7 +21,7 @@ import re
 import zipfile
 import zlib
 from collections.abc import Awaitable, Callable, Hashable, Iterator
-from functools import lru_cache
+from functools import lru_cache, partial
 from string import punctuation
 from typing import Any
 from urllib.parse import unquote
@@ -28,11 +32,18 @@ from tornado.websocket import WebSocketHandler
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.security.hidden_text import Hidden, is_ordinary, replaced, root_of, rule_of
-from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
+from vgd_kernel.model.security.hidden_values import (
+    DATA,
+    can_hold_data,
+    hidden_values,
+    map_values,
+    masked_value,
+)
 from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 from vgd_kernel.services.inspection import describe
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
+from vgd_server.people import person_of
 
 _BASE64 = re.compile(r"[A-Za-z0-9+/\n]{8,}={0,2}\n?")
 _COOKIE_VALUE = re.compile(r"(?:^|; ?)[\w.-]+=([^;]{8,})")
@@ -40,6 +51,7 @@ _COMPUTED = re.compile(r"\.(?:results|parameters|payload|text|error|message|log)
 _VERBATIM = re.compile(
     r"((?:<|&lt;)(?:script\b.*?/script|style\b.*?/style)|;base64,[\w+/=\n]+)", re.S
 )
+_TRACEBACK = re.compile(r"Traceback \(most recent call last\).*?(?=(?:<|&lt;)/pre|\Z)", re.S)
 _LONGEST_INDEXED = 4096  # a longer value is data, and is recognized only by its start or whole
 
 _NO_SEARCH = "Only users who can edit may search a table, because that reveals hidden values."
@@ -51,15 +63,42 @@ class HiddenFileError(FlowError):
     http_status = 403
 
 
-class Mask:
-    """Masks data for viewers. Every method may block."""
+class StoredSecret(list[Any]):
+    """JSON data that `Mask.learn` takes from the secret store; its values cannot be released."""
 
-    def __init__(self, parent: Mask | None = None) -> None:
-        self._forms: dict[str, frozenset[str]] = dict(parent._forms) if parent else {}
-        """The encodings of the secrets, by each of their fragments of `SHORTEST` characters."""
-        self._secrets: frozenset[str] = parent._secrets if parent else frozenset()
+
+class Mask:
+    """Masks data for viewers. Every method may block.
+
+    It applies the stricter rule to data too, and ignores releases, unless it is `confirmed`.
+    """
+
+    def __init__(self) -> None:
+        self._forms: dict[str, frozenset[tuple[str, str]]] = {}
+        """Each encoding with its hidden value, by its fragments of `SHORTEST` characters."""
+        self._texts: set[tuple[str, str]] = set()
+        """Each text by which a hidden value is recognized, with that value."""
+        self._secrets: set[str] = set()
+        """The values that are hidden in data too."""
+        self._stored: set[str] = set()
         self._names: set[str] = set()
         self._learned: set[Hashable] = set()
+        self._is_confirmed = False
+        self.is_released: Callable[[str], bool] = lambda _: False
+
+    def confirmed(self, *releases: Callable[[str], bool]) -> Mask:
+        """Return a view that shows data, and the values that one of ``releases`` accepts."""
+
+        def is_released(value: str) -> bool:
+            return any(accepts(value) for accepts in releases) and not self.is_stored(value)
+
+        view = copy.copy(self)
+        view._is_confirmed, view.is_released = True, lru_cache(None)(is_released)
+        return view
+
+    def is_stored(self, value: str) -> bool:
+        """Return whether a value is or contains a stored secret, in any encoding."""
+        return any(form in value for form in self._stored.copy())
 
     def refresh(self, platform: Platform, names: list[str]) -> None:
         """Learn the secrets of what has changed in a space; see `ExtensionHooks.definitions`."""
@@ -74,21 +113,49 @@ class Mask:
         rows = [row for row in data if isinstance(row, dict)] if isinstance(data, list) else []
         self._names |= {str(row.get(key)) for row in rows for key in ("id", "target")}
         self._names |= {str(row.get("name")) for row in rows if "type" not in row}
-        for secret in likely_secrets(data, rows).keys() - self._secrets:
-            texts = {secret, *_COOKIE_VALUE.findall(secret)}  # clients reorder cookies
-            forms = {form for text in texts for form in (*encoded_forms(text), unquote(text))}
-            for form in forms | {*map(html.escape, forms)}:  # a report is a page in a page
-                for _, fragment in _fragments(form[:_LONGEST_INDEXED]):
-                    self._forms[fragment] = self._forms.get(fragment, frozenset()) | {form}
-            self._secrets |= {secret}
+        for hidden in hidden_values(data, rows):
+            if hidden.is_secret or isinstance(data, StoredSecret):
+                self._secrets.add(hidden.value)
+            for text in hidden.texts:
+                if isinstance(data, StoredSecret):
+                    self._stored |= _forms_of(text)
+                if (text, hidden.value) not in self._texts:
+                    self._index(text, hidden.value)
 
-    def redact_known(self, text: str, *, fragments: bool = True) -> str:
+    def _index(self, text: str, value: str) -> None:
+        for form in _forms_of(text):
+            for _, fragment in _fragments(form[:_LONGEST_INDEXED]):
+                self._forms[fragment] = self._forms.get(fragment, frozenset()) | {(form, value)}
+        self._texts.add((text, value))
+
+    def _hides(self, value: str, *, is_data: bool) -> bool:
+        """Return whether a learned value is hidden."""
+        return (not is_data or value in self._secrets) and not self.is_released(value)
+
+    def _hides_fragment(self, fragment: str, *, is_data: bool) -> bool:
+        """Return whether a fragment is hidden; IDs often start like one that was released."""
+        values = {value for _, value in self._forms[fragment]}
+        only_secrets = is_data or any(map(self.is_released, values))
+        return any(self._hides(value, is_data=only_secrets) for value in values)
+
+    def _shows(self, part: Hidden, *, is_data: bool) -> bool:
+        """Return whether a part is shown although the rules for its place hide it."""
+        if self.is_released(part.value):
+            return True
+        if not is_data or part.is_credential:
+            return False
+        # Code may have put a key into a URL through a variable.
+        return part.rule != "query" or self.redact_known(part.value, fragments=False) == part.value
+
+    def redact_known(self, text: str, *, fragments: bool = True, is_data: bool = False) -> str:
         """Redact the known secrets, and fragments of them, from a text.
 
         A fragment stays if it is a host or a word or two, because other text has those by chance.
         """
         matches = {part for _, part in _fragments(text) if part in self._forms}
-        text = without(text, {form for part in matches for form in self._forms[part]})
+        forms = {pair for part in matches for pair in self._forms[part]}
+        text = without(text, {form for form, value in forms if self._hides(value, is_data=is_data)})
+        matches = {part for part in matches if self._hides_fragment(part, is_data=is_data)}
         spans: list[Hidden] = []
         for start, part in _fragments(text) if fragments and matches else ():
             if part in matches:
@@ -97,17 +164,22 @@ class Mask:
         return replaced(text, (span for span in spans if not _is_common(span.value)))
 
     def content(self, content: bytes, place: str = "") -> bytes:
-        """Mask a response or a file. ``place`` is the path of a query's ``value``.
+        """Mask a response or a file.
+
+        ``place`` is the path of a query's ``value``, after `DATA` if the content is data.
 
         Raises:
             HiddenFileError: It is binary, and contains a secret.
         """
+        root = DATA if place.startswith(DATA) and self._is_confirmed else ""
+        place = place.removeprefix(DATA)
         try:
             text = content.decode()
         except UnicodeDecodeError:
             text = "\0"
         if "\0" in text:
-            if self.redact_known(text := _text_in(content), fragments=False) != text:
+            text = _text_in(content)
+            if self.redact_known(text, fragments=False, is_data=bool(root)) != text:
                 raise HiddenFileError(
                     "This file contains a secret, so only users who can edit may download it. Ask "
                     "its owner to remove the secret."
@@ -116,50 +188,69 @@ class Mask:
         try:
             data = json.loads(text)
         except ValueError:
-            return str(self._scalar(place or ".text", text)).encode()
+            return str(self._scalar(root + (place or ".text"), text)).encode()
         original = json.dumps(data)
         if isinstance(data, dict) and isinstance(answer := data.get("value"), dict):
             answer |= {"may_search": False} if "has_display" in answer else {}  # a node's data
         if place and isinstance(data, dict) and "value" in data:
-            data["value"] = map_values(data["value"], self._scalar, place)
-        masked = json.dumps(map_values(data, lru_cache(None, typed=True)(self._scalar)))
+            data["value"] = map_values(data["value"], self._scalar, root + place)
+        masked = json.dumps(map_values(data, lru_cache(None, typed=True)(self._scalar), root))
         return content if masked == original else masked.encode()
 
     def _scalar(self, place: str, value: Any) -> Any:
+        is_data = self._is_confirmed and place.startswith(DATA)
+        return self._masked(place.removeprefix(DATA), value, is_data=is_data)
+
+    def _masked(self, place: str, value: Any, *, is_data: bool) -> Any:
+        redact = partial(self.redact_known, is_data=is_data)
+        by_place = partial(masked_value, place, is_shown=partial(self._shows, is_data=is_data))
         is_output = isinstance(value, str) and not root_of(place) and not rule_of(place)
         if is_output and _VERBATIM.search(value):  # the rules would break its scripts and images
-            parts = _VERBATIM.split(self.redact_known(value, fragments=False))
-            parts[::2] = [self._scalar(place, part) for part in parts[::2]]
+            parts = _VERBATIM.split(redact(value, fragments=False))
+            parts[::2] = [self._masked(place, part, is_data=is_data) for part in parts[::2]]
             return "".join(parts)
+        if is_data and isinstance(value, str):  # an output may print a traceback
+            value = _TRACEBACK.sub(
+                lambda match: self._masked(place, match[0], is_data=False), value
+            )
         if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
-            for secret in (each for each in self._secrets if each in str(value)):
-                word = rf"(?<![\w.<])(?<!</){re.escape(secret)}(?!\w)"
-                if re.search(word, str(value)):
-                    value = re.sub(word, REDACTED, self.redact_known(str(value)))
+            for text, hidden in self._texts.copy():  # another thread may be learning
+                if text in str(value) and self._hides(hidden, is_data=is_data):
+                    word = rf"(?<![\w.<])(?<!</){re.escape(text)}(?!\w)"
+                    if re.search(word, str(value)):
+                        value = re.sub(word, REDACTED, redact(str(value)))
         if not isinstance(value, str):
-            return masked_value(place, value)
+            return by_place(value)
         if value in self._names and "?" not in value:  # a job may be named after a URL
             return value
         is_encoded = place.endswith(("content", "data", "zlib", "png", "jpeg"))
-        if is_encoded and _BASE64.fullmatch(value) and self.redact_known(value) != REDACTED:
+        if is_encoded and _BASE64.fullmatch(value) and redact(value) != REDACTED:
             with contextlib.suppress(ValueError):
-                return self._file(value, is_download=place == ".content")
+                return self._file(value, is_download=place == ".content", is_data=is_data)
         if root_of(place):  # a gap would make the rest of a run look shorter
-            return self.redact_known(masked_value(place, value))
-        return masked_value(place, self.redact_known(value))
+            return redact(by_place(value))
+        return by_place(redact(value))
 
-    def _file(self, encoded: str, *, is_download: bool) -> str:
+    def _file(self, encoded: str, *, is_download: bool, is_data: bool) -> str:
         """Mask a file in Base64. A notebook's outputs may repeat the secrets in its code."""
-        content, mask = base64.b64decode(encoded), Mask(self)
+        content, mask = base64.b64decode(encoded), copy.copy(self)
+        mask._forms, mask._texts = self._forms.copy(), self._texts.copy()
+        mask._secrets, mask._names = self._secrets.copy(), set()
         with contextlib.suppress(ValueError):
             mask.learn(json.loads(content))
         try:
-            masked = mask.content(content)
+            masked = mask.content(content, DATA if is_data else "")
         except HiddenFileError:
             if is_download:
                 raise
             masked = REDACTED.encode()
         return encoded if masked == content else base64.b64encode(masked).decode()
+
+
+def _forms_of(secret: str) -> set[str]:
+    texts = {secret, *_COOKIE_VALUE.findall(secret)}  # clients reorder cookies
+    forms = {form for text in texts for form in (*encoded_forms(text), unquote(text))}
+    return forms | {*map(html.escape, forms)}  # a report is a page in a page
 
 
 def _fragments(text: str) -> Iterator[tuple[int, str]]:
@@ -183,21 +274,32 @@ def _text_in(content: bytes) -> str:
 
 
 async def mask_of(handler: Any) -> Mask:
-    """Return the server's mask, up to date for a request."""
+    """Return the mask for a request's user, with the space's current secrets and releases."""
     mask: Mask = handler.settings.setdefault("vgd_mask", Mask())
+    releases = []
     with contextlib.suppress(ElsewhereError, PlatformError):  # the server that has it masks too
         platform = await handler.settings["vgd_platform"].get()
         names = [*handler.path_args, *handler.get_query_arguments("run")]
         await asyncio.to_thread(mask.refresh, platform, names)
-    return mask
+        releases = [await asyncio.to_thread(load, platform.store) for load in hooks("releases")]
+    person = person_of(handler)
+    if person.is_guest and not person.has_confirmed_share:
+        return mask
+    return mask.confirmed(*releases)
 
 
 def _asked_place(query: str | bytes) -> tuple[Any, str]:
     """Return a query's ID and the path that it requests, which the response does not include."""
     with contextlib.suppress(ValueError, TypeError, AttributeError):
         frame = json.loads(query)
-        return str(frame.get("id")), ".".join(map(str, frame.get("args", frame).get("path", ())))
+        path = ".".join(map(str, frame.get("args", frame).get("path", ())))
+        id = str(frame["id"]) if "id" in frame else None
+        return id, path.replace(DATA, "data")  # a viewer cannot declare data
     return None, ""
+
+
+def _as_data(place: str) -> str:
+    return DATA + place if all(map(can_hold_data, place.split("."))) else place
 
 
 def _is_search(query: str | bytes) -> bool:
@@ -212,7 +314,11 @@ def _is_search(query: str | bytes) -> bool:
 async def answer_viewer(
     handler: Any, method: Callable[[], Awaitable[Any]], *, verbatim: bool
 ) -> None:
-    """Run a handler's method, and mask all that it sends; see `vgd_server.access.allowed`."""
+    """Run a handler's method, and mask all that it sends; see `vgd_server.access.allowed`.
+
+    The method sets ``handler.sends_data`` if its whole response is data. Forwarding sets
+    ``handler.is_masked_elsewhere`` if it uses the user's own login.
+    """
     mask, write, finish = await mask_of(handler), handler.write, handler.finish
     queries = (*handler.get_query_arguments("args"), handler.request.body)
     if any(map(_is_search, queries)):
@@ -222,13 +328,21 @@ async def answer_viewer(
     def masked(chunk: str | bytes | dict[str, Any], place: str = place) -> bytes:
         chunk = json.dumps(chunk) if isinstance(chunk, dict) else chunk
         content = chunk.encode() if isinstance(chunk, str) else chunk
+        if getattr(handler, "is_masked_elsewhere", False):
+            return content
         if verbatim:
             return mask.redact_known(content.decode("latin-1"), fragments=False).encode("latin-1")
-        return mask.content(content, place)
+        is_data = getattr(handler, "sends_data", False) and handler.get_status() < 400
+        return mask.content(content, _as_data(place) if is_data else place)
+
+    async def masked_afresh(chunk: Any, place: str = place) -> bytes:
+        nonlocal mask
+        mask = await mask_of(handler)
+        return await asyncio.to_thread(masked, chunk, place)
 
     handler.write = lambda chunk: write(masked(chunk))
     if isinstance(handler, WebSocketHandler):
-        _mask_frames(handler, masked)
+        _mask_frames(handler, masked_afresh)
         await method()
         return
 
@@ -246,12 +360,11 @@ async def answer_viewer(
         handler.finish = finish
     for chunk, options in held:
         if chunk:
-            await mask_of(handler)
-            write(await asyncio.to_thread(masked, chunk))
+            write(await masked_afresh(chunk))
         finish(**options)
 
 
-def _mask_frames(handler: Any, masked: Callable[[Any, str], bytes]) -> None:
+def _mask_frames(handler: Any, masked: Callable[[Any, str], Awaitable[bytes]]) -> None:
     write_message, on_message = handler.write_message, handler.on_message
     places: dict[Any, str] = {}
     turn = asyncio.Lock()
@@ -261,14 +374,14 @@ def _mask_frames(handler: Any, masked: Callable[[Any, str], bytes]) -> None:
         if _is_search(message):
             error = describe(FlowError(_NO_SEARCH))
             return send(json.dumps({"kind": "answer", "id": id, "error": error}))
-        if place:
-            places[id] = place
+        if id is not None:
+            is_data = str(json.loads(message).get("question")).startswith("data.")
+            places[id] = _as_data(place) if is_data else place
         return on_message(message)
 
     async def send(message: Any, binary: bool = False) -> None:
         async with turn:  # frames stay in order
-            await mask_of(handler)
             place = places.pop(_asked_place(message)[0], "") if places else ""
-            await write_message(await asyncio.to_thread(masked, message, place), binary=binary)
+            await write_message(await masked(message, place), binary=binary)
 
     handler.write_message, handler.on_message = send, receive

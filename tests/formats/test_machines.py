@@ -185,6 +185,7 @@ def test_a_hub_has_its_shares(stored):
     (share,) = shares.all()
     assert (share.space, share.kind, share.name, share.title) == ("ada", "job", "j1", "nightly")
     assert (share.to, share.may, share.created) == ("@lab", "run", NOW)
+    assert not share.is_confirmed
     shares.put(share.model_copy(update={"id": "f" * 16, "to": "bob"}))
     assert {each.to for each in ShareStore(stored.apart / "hub").all()} == {"@lab", "bob"}
 

@@ -371,6 +371,7 @@ class Day:
             "flow-revisions": {"path": self.paths[0]},
             "jobs/form": {"target": self.paths[0]},
             f"jobs/{self.steps}/runs/": {"node": "query"},
+            "hidden-values": {"kind": "job", "name": self.steps},
             "plain-secrets": {"kind": "job", "name": self.steps},
         }
         answered, jobs = set(), {run["id"]: run["job"] for run in (self.run, self.steps_run)}

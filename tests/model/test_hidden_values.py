@@ -252,6 +252,9 @@ def test_a_planted_password_is_hidden_listed_and_not_repeated(seed):
         (mask := Mask()).learn(data)
         shown = json.loads(Mask().content(json.dumps(data).encode()))
         log = json.loads(mask.content(json.dumps({"text": f"saw {value}"}).encode()))
+        if is_named:  # data hides it too
+            result = json.dumps({"results": {"a": f"saw {value}"}}).encode()
+            log |= json.loads(mask.confirmed().content(result))
         pieces = [value[start : start + 8] for start in range(len(value) - 7)]
         texts = []
         map_values([shown, log], lambda _, text, texts=texts: texts.append(str(text)) or text)

@@ -46,6 +46,7 @@ class _ViewHandler(VGDHandler):
         match view:
             case "data":
                 question = self.get_query_argument("question", "data.node")
+                self.sends_data = question.startswith("data.")
                 self.answer({"value": await views.answer(stored, question, self._arguments())})
             case "messages":
                 self.answer(await asyncio.to_thread(views.messages, stored, node))

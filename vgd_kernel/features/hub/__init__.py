@@ -12,6 +12,7 @@ distributes them, collects the ledgers and runs other features' ``hub_periodic_t
 - `sharing`: shares, and the **permissions that a share grants**, which never exceed the recipient's
   role. `guests`: the requests that these permit. `web_service.auth` and `web_service.gateway` apply
   them to each request, and `web_service.sharing` stores them.
+- `releases`: the hidden values that an owner has released to viewers.
 - `spaces`: a space's location (`spaces.home`) and permissions (`spaces.permissions`).
 - `group_files`: the files in a group's space.
 - `usage`: `usage.meter` measures, `usage.policy` decides, and `usage.service` enforces.

@@ -54,10 +54,40 @@ class HubCalls(JobCalls):
 
         With ``move``, first move those that are movable to the secret store.
         """
-        if kind in ("report", "job"):
-            kind, name = "job", self.find_job(name)["id"]
-        item = {"kind": kind, "name": name}
+        item = self._item_query(kind, name)
         return list(self._call("POST" if move else "GET", "plain-secrets", params=item)["secrets"])
+
+    def hidden_values(
+        self, kind: Kind, name: str, *, release: Iterable[str] = (), hide: Iterable[str] = ()
+    ) -> list[Json]:
+        """Return the values in an item's code and fields that are hidden from viewers.
+
+        Each is ``{id, place, name, value, is_stored, is_released}``; a secret's ``value`` is None.
+
+        Args:
+            release: The IDs of values to release first. They are shown throughout the space.
+            hide: The IDs of released values to hide again first.
+        """
+        item, body = self._item_query(kind, name), {"release": list(release), "hide": list(hide)}
+        if any(body.values()):
+            return list(self._call("POST", "hidden-values", params=item, json=body)["values"])
+        return list(self._call("GET", "hidden-values", params=item)["values"])
+
+    def _item_query(self, kind: Kind, name: str) -> dict[str, str]:
+        if kind in ("report", "job"):
+            return {"kind": "job", "name": self.find_job(name)["id"]}
+        return {"kind": kind, "name": name}
+
+    def confirm_shares(self, kind: Kind, name: str, to: str = "") -> list[Json]:
+        """Let an item's shares from an earlier release show data and released values.
+
+        Raises:
+            FlowError: There is no such share.
+        """
+        shares = self._shares_of([kind], name, to)
+        return [
+            self._call("POST", url_path("shares", each["id"], "confirmation")) for each in shares
+        ]
 
     def unshare(self, id: str) -> None:
         """Revoke a share by ID."""
@@ -69,6 +99,12 @@ class HubCalls(JobCalls):
         Raises:
             FlowError: There is no such share.
         """
+        shares = self._shares_of(kinds, name, to)
+        for share in shares:
+            self.unshare(share["id"])
+        return shares
+
+    def _shares_of(self, kinds: Iterable[Kind], name: str, to: str) -> list[Json]:
         kinds = tuple(kinds)
         if "job" in kinds or "report" in kinds:
             name = self.find_job(name)["id"]
@@ -80,8 +116,6 @@ class HubCalls(JobCalls):
                 f"This {kinds[0]} is not shared with {to or 'anyone'} (shared with: {receivers}). "
                 "See `vgd share list`."
             )
-        for share in matches:
-            self.unshare(share["id"])
         return matches
 
     def files(self, folder: str = "") -> list[Json]:

@@ -13,9 +13,11 @@ from pathlib import Path
 from typing import Any
 
 from vgd_server.hooks import ExtensionHooks
+from vgd_server.viewers import StoredSecret
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
+from vgd_kernel.features.hub.releases import releases
 from vgd_kernel.features.jobs.approvals import text_of, used_files
 from vgd_kernel.features.jobs.run_history.stored import INDEX
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -41,7 +43,8 @@ def _definitions(
     def secret(place: str, name: str, value: str) -> list[Any]:
         with contextlib.suppress(PlatformError):  # then no run gets it either
             value = (name == VALUE and platform.secrets.named(place)) or value
-        return [{"headers": value, "password": "" if "user" in name.lower() else value}, value]
+        password = "" if "user" in name.lower() else value
+        return StoredSecret([{"headers": value, "password": password}, value])
 
     def with_steps(file: Path) -> list[Any]:
         steps = steps_of(file, text_of(file), platform.root) if file in targets else []
@@ -101,4 +104,4 @@ def code_in(file: Path) -> list[Any]:
     return []
 
 
-HOOKS = ExtensionHooks(definitions=_definitions)
+HOOKS = ExtensionHooks(definitions=_definitions, releases=releases)

@@ -63,7 +63,7 @@ paths:
         "200": {description: Both lists are empty outside of a hub., content: {application/json: {schema: {$ref: "#/components/schemas/Spaces"}}}}
         "403": {$ref: "#/components/responses/Refused"}
   /plain-secrets:
-    parameters:
+    parameters: &item
       - {name: kind, in: query, required: true, schema: {enum: [job, deployment, flow]}}
       - {name: name, in: query, required: true, schema: {type: string}, description: "A job's ID, a deployment's name or a flow's path."}
     get:
@@ -80,6 +80,32 @@ paths:
       operationId: movePlainSecrets
       x-permission: secrets:change
       responses: *plain-secrets
+  /hidden-values:
+    parameters: *item
+    get:
+      summary: List the values in an item's code and fields that are hidden from viewers. This also requires the permission to change the item.
+      operationId: listHiddenValues
+      x-permission: spaces:share
+      responses: &hidden-values
+        "200": {description: "The values, including released ones.", content: {application/json: {schema: {$ref: "#/components/schemas/HiddenValues"}}}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Release some of them to the viewers of all items in the space, or hide them again. A stored secret is refused.
+      operationId: releaseHiddenValues
+      x-permission: spaces:share
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                release: {type: array, items: {type: string}, description: The IDs of the values to release.}
+                hide: {type: array, items: {type: string}, description: The IDs of the values to hide again.}
+      responses: *hidden-values
   /shares:
     get:
       summary: List the items that this space shares with hub users and groups.
@@ -130,6 +156,18 @@ paths:
       x-permission: spaces:share
       responses:
         "204": {description: Revoked.}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+  /shares/{id}/confirmation:
+    parameters:
+      - {name: id, in: path, required: true, schema: {type: string}, description: The share ID.}
+    post:
+      summary: Let a share from an earlier release show released values, and data that looks random.
+      operationId: confirmShare
+      x-permission: spaces:share
+      responses:
+        "200": {description: The share., content: {application/json: {schema: {$ref: "#/components/schemas/Share"}}}}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
@@ -219,9 +257,27 @@ components:
         to: {type: string}
         may: {enum: [look, run, edit]}
         deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
+        is_confirmed: {type: boolean, description: Absent for a share from an earlier release until it is confirmed.}
         by: {type: string}
         created: {type: number}
         permissions: {type: array, items: {type: string}, description: "The permissions that the share gives the recipient, limited by their role."}
+    HiddenValues:
+      type: object
+      required: [values]
+      properties:
+        values:
+          type: array
+          items:
+            type: object
+            required: [id, place, name, value, is_stored, is_released]
+            additionalProperties: false
+            properties:
+              id: {type: string}
+              place: {type: string}
+              name: {type: string}
+              value: {type: [string, "null"], description: "Null for a secret, which is hidden in data too."}
+              is_stored: {type: boolean, description: "It contains a stored secret, so it cannot be released."}
+              is_released: {type: boolean}
     PlainSecrets:
       type: object
       required: [secrets]

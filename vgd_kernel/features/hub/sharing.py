@@ -86,6 +86,8 @@ class Share(SharePlan):
         created: Seconds since the epoch.
         deployment: For a flow that was renamed since, the deployment that it ran as when it was
             shared; otherwise empty, and absent from the JSON.
+        is_confirmed: The recipient sees released values, and data that looks random. It is false,
+            and absent from the JSON, for an earlier release's share until its owner confirms it.
     """
 
     id: str
@@ -94,11 +96,13 @@ class Share(SharePlan):
     by: str
     created: float
     deployment: str = ""
+    is_confirmed: bool = False
 
     @model_serializer(mode="wrap")
     def _without_empty(self, dump: Callable[[Share], dict[str, Any]]) -> dict[str, Any]:
-        """Write the share of a file that was never renamed so that older releases can read it."""
-        return {name: value for name, value in dump(self).items() if value or name != "deployment"}
+        """Leave out the unused fields that older releases cannot read."""
+        newer = ("deployment", "is_confirmed")
+        return {name: value for name, value in dump(self).items() if value or name not in newer}
 
     def deployment_name(self) -> str:
         return self.deployment or super().deployment_name()

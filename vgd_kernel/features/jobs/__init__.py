@@ -49,6 +49,7 @@ FEATURE = Feature(
         "run_history.retry",
         "run_history.stored",
         "run_history.values",
+        "run_report",
         "running.flow_parameters",
         "running.folder",
         "running.process",

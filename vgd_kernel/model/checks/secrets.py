@@ -163,6 +163,11 @@ def secrets_in_text(text: str) -> Iterator[str]:
     ['open sesame', 'k3y5']
     """
     yield from secret_values(text)
+    yield from secrets_by_context(text)
+
+
+def secrets_by_context(text: str) -> Iterator[str]:
+    """Yield the values under a secret's name, and the credentials in URLs, headers and commands."""
     values = [match[1] for form in (_URL, _HEADER, *_LOGINS) for match in form.finditer(text)]
     values += [
         match["value"]

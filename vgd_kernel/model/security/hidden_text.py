@@ -7,6 +7,8 @@ place too, so the same rules apply however deeply a value is quoted:
 1. A value under a secret's name, and a header, cookie or query value, is hidden.
 2. So is a well-known token, or anything else that `vgd check` would report.
 3. In typed text, so is every run of characters that is not made of words and short numbers.
+
+Data shows the parts that are hidden only as a precaution; see `Hidden.is_credential`.
 """
 
 import html
@@ -14,8 +16,8 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from vgd_kernel.model.checks.secrets import secrets_in_text
-from vgd_kernel.model.security.recognition import is_secret_name
+from vgd_kernel.model.checks.secrets import secrets_by_context, secrets_in_text
+from vgd_kernel.model.security.recognition import TOKEN, is_named_secret, is_secret_name
 from vgd_kernel.model.security.redaction import REDACTED, SHORTEST
 
 TEXT, CODE = "$text", "$code"
@@ -59,6 +61,11 @@ _ASSIGNED = re.compile(
 _NEXT_FIELD = r"""[&;, ] ?["']?(?:[A-Za-z][a-z][\w.%\[\]-]+|[a-z]+|[A-Z_]{3,})["']?[=:]|</[\w:]+>"""
 _TO_END_OF_LINE = re.compile(rf"""(?!\0|(["']).*\1).+?(?={_NEXT_FIELD}|\r?\n|$)""")
 _TO_END_OF_WORD = re.compile(r"""[^\s\0&]\S*?(?=&[\w.%$\[\]-]+=|</?\w+>|["'),.>]*(?:[\s\0]|$))""")
+_LABEL = re.compile(  # a word that is given no value of its own, or the end of an output in a page
+    r"""(?P<end></(?:table|pre|p)>)|(?<![\w\[-])[A-Za-z][\w-]*(?![\w-]|["']? *[:=] *[^\s\[{])"""
+)
+_HTML_CELL = re.compile(r"<t[hd]\b[^<>]*>([^<]*)")
+_CSV_CELL = re.compile(r'(?:^|[,;\t])("[^"]*"|[^,;\t\r\n]*)', re.MULTILINE)
 
 _SYNTAX = re.compile(  # separates the pieces of a run, and is rarely part of a password
     r"""(\$\{secret:[\w.-]+\}|\{\{+[#/^&]?[a-z_.]+\}\}+|</?[a-z][a-z:]*[1-6]?/?>|\\?"[:,]\\?"|"""
@@ -84,13 +91,21 @@ _CONSONANTS = re.compile(  # the lookahead keeps a pair such as "th" from counti
 
 
 class Hidden(NamedTuple):
-    """A hidden part of a text. Its ``value`` is decoded, and its ``rule`` is that of `rule_of`."""
+    """A hidden part of a text.
+
+    Attributes:
+        value: The part, decoded.
+        rule: See `rule_of`.
+        is_credential: Its name, context or format shows that it is a secret. Otherwise it only
+            looks random, or is a value in a URL's query.
+    """
 
     start: int
     end: int
     name: str
     value: str
     rule: str
+    is_credential: bool = False
 
 
 def root_of(place: str) -> str:
@@ -133,13 +148,53 @@ def hidden_in(text: str, place: str) -> list[Hidden]:
     name = re.split(r"[.\[]", place)[-1].strip("\"']").removeprefix(TEXT)
     if not place.startswith(CODE) and (rule := rule_of(place)):
         is_harmless = _HARMLESS.fullmatch(f"{name}={PLACEHOLDER.sub('', text)}")
-        return [] if is_harmless else [Hidden(0, len(text), name, text, rule)]
+        if is_harmless:
+            return []
+        is_credential = rule != "query" or _is_credential_in_query(name, text)
+        return [Hidden(0, len(text), name, text, rule, is_credential)]
     parts: list[Hidden] = []
-    for step in (_in_tokens, _in_assignments, _in_known_formats, _in_runs):
+    for step in (_in_tokens, _in_assignments, _in_known_formats, _in_columns, _in_runs):
         for part in step(replaced(text, parts, "\0"), place):  # each sees what the others left
-            value = text[part.start : part.end] if "\0" in part.value else part.value
-            parts.append(part._replace(name=part.name or name, value=value))
-    return sorted(parts)
+            if "\0" in part.value:  # it may be the rest of a secret that an earlier step found
+                part = part._replace(value=text[part.start : part.end], is_credential=True)
+            parts.append(part._replace(name=part.name or name))
+    return sorted(_with_credentials_marked(parts, text, place)) if parts else []
+
+
+def _credentials_in(text: str) -> set[str]:
+    return {*secrets_by_context(text), *(match[0] for match in TOKEN.finditer(text))}
+
+
+def _is_credential_in_query(name: str, value: str) -> bool:
+    is_unnamed = name == "url"  # a webhook's path, or a query that is a single token
+    return is_unnamed or bool(_credentials_in(f"?{name}={value}"))
+
+
+def _with_credentials_marked(parts: list[Hidden], text: str, place: str) -> Iterator[Hidden]:
+    """Mark the credentials that only the whole text reveals, as in ``auth=("ada", "Xk92jdLw")``."""
+    spans = [] if root_of(place) else list(_after_secret_labels(text))
+    for credential in _credentials_in(text):
+        spans += (match.span() for match in re.finditer(re.escape(credential), text))
+    is_secret_at = bytearray(len(text))
+    for start, end in spans:
+        is_secret_at[start:end] = b"\1" * (end - start)
+    for part in parts:
+        if any(is_secret_at[part.start : part.end]) or is_named_secret(part.name, part.value):
+            part = part._replace(is_credential=True)
+        yield part
+
+
+def _after_secret_labels(text: str) -> Iterator[tuple[int, int]]:
+    """Yield the spans from a secret's name, such as a column heading, to the end of its output."""
+    start = None
+    for match in _LABEL.finditer(text):
+        if start is None and is_secret_name(match[0]):
+            start = match.end()
+        elif start is not None and match["end"]:
+            yield start, match.start()
+            start = None
+    if start is not None:
+        yield start, len(text)
 
 
 def replaced(text: str, parts: Iterable[Hidden], filler: str = "") -> str:
@@ -203,7 +258,7 @@ def _in_tokens(text: str, place: str) -> Iterator[Hidden]:
         elif word:
             is_pin = word.isdigit() and len(word) > 3 and rule_of(names) == "name"
             if is_code and (is_pin or (len(word) >= SHORTEST and not is_ordinary(word))):
-                yield Hidden(*token.span(), names.rpartition(".")[2], word, "")
+                yield Hidden(*token.span(), names.rpartition(".")[2], word, "", is_pin)
             is_prose = not is_code and re.search(r"""[\w"']$""", before) and word != "value"
             word = re.sub(r"(?i)^(?:set|add)_?(?:header|cookie)$", "headers.set", word)
             word = {"params": "query"}.get(word, word) if (word, after) != ("query", "(") else ""
@@ -248,6 +303,28 @@ def _in_known_formats(text: str, place: str) -> Iterator[Hidden]:
             yield Hidden(*match.span(), "", secret, "name")
 
 
+def _in_columns(text: str, place: str) -> Iterator[Hidden]:
+    """Hide the cells below a secret's name in an HTML or CSV table, except ordinary words."""
+    if root_of(place) or not _NAME_PART.search(text):
+        return
+    is_html = "<table" in text
+    row_pattern = r"(?s)<table|<tr\b.*?(?=<tr\b|</table|\Z)" if is_html else ".+"
+    cell_pattern = _HTML_CELL if is_html else _CSV_CELL
+    names: list[str] = []
+    for row in re.finditer(row_pattern, text):
+        cells = list(cell_pattern.finditer(text, *row.span()))[::-1]  # an index may span rows
+        if not names or not cells:
+            names = [cell[1].strip('" \ufeff') for cell in cells]
+            if not is_html and not any(
+                is_secret_name(n) for n in names if re.fullmatch(r"[\w-]+", n)
+            ):
+                return
+            continue
+        for name, cell in zip(names, cells, strict=False):
+            if is_secret_name(name) and len(cell[1]) >= SHORTEST and not is_ordinary(cell[1]):
+                yield Hidden(*cell.span(1), name, cell[1], "name", is_credential=True)
+
+
 def _in_runs(text: str, place: str) -> Iterator[Hidden]:
     """Hide each run from its first piece that is not ordinary to its last one."""
     for run in re.finditer(rf"\S{{{SHORTEST},}}", text) if place.startswith(TEXT) else ():
@@ -255,4 +332,6 @@ def _in_runs(text: str, place: str) -> Iterator[Hidden]:
         odd = [i for i in range(0, len(pieces), 2) if not is_ordinary(pieces[i].replace("\0", "/"))]
         if odd:
             start, end = (run.start() + len("".join(pieces[:i])) for i in (odd[0], odd[-1] + 1))
+            if " " in text and text[end - 1] in ",.;:" and end - start > SHORTEST:
+                end -= 1  # the punctuation of a sentence
             yield Hidden(start, end, "", text[start:end], "")

@@ -2,6 +2,7 @@
 
 It gives each value its place, by which `hidden_text` examines it. The fields of a flow's entries,
 a notebook's cells, and a job's parameters, triggers and notifications count as typed by a user.
+The places of results, messages and a notebook's outputs start with `DATA`, except for their errors.
 
 `refuse_masked_copy` prevents a masked copy of a flow from overwriting the real values.
 """
@@ -9,8 +10,8 @@ a notebook's cells, and a job's parameters, triggers and notifications count as 
 import contextlib
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping
-from typing import Any
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from typing import Any, NamedTuple
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
@@ -27,7 +28,16 @@ from vgd_kernel.model.security.hidden_text import (
     rule_of,
 )
 from vgd_kernel.model.security.literal_secrets import is_typed_as_text, looks_secret
+from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.security.redaction import REDACTED, SHORTEST
+
+DATA = "$data"
+
+_DATA_KEYS = ("results", "msg", "payload")
+_DIAGNOSTIC_KEYS = (
+    "error", "errors", "warnings", "traceback", "evalue", "req", "responseUrl", "redirectList",
+)  # fmt: skip
+"""The keys under which Jupyter and Node-RED put errors and HTTP requests next to data."""
 
 _COMPUTED = re.compile(r"\.(?:results|msg|payload)\b")
 _RECEIVER = re.compile(r"notify\.to$|undelivered")
@@ -46,15 +56,36 @@ _ROWS = (
 _REFERRING_TYPES = ("msg", "flow", "global", "env")
 
 
+class HiddenValue(NamedTuple):
+    """A value that is hidden from viewers in code, fields and logs.
+
+    Attributes:
+        name: The name that it is under, or a description.
+        texts: The texts by which it is recognized elsewhere; none if it is too common.
+        is_secret: It is hidden in data too.
+    """
+
+    value: str
+    name: str
+    texts: list[str]
+    is_secret: bool
+
+
 def map_values(value: Any, change: Callable[[str, Any], Any], place: str = "") -> Any:
     """Return JSON data in which ``change(place, scalar)`` replaces each scalar and each key."""
     if isinstance(value, dict):
-        return {
-            change(place if _RECEIVER.search(place) else root_of(place), key): map_values(
-                item, change, _place_in(value, key, place)
-            )
-            for key, item in value.items()
-        }
+        plain_place = place.removeprefix(DATA)
+        key_place = plain_place if _RECEIVER.search(place) else root_of(plain_place)
+        if place.startswith(DATA):
+            key_place = DATA + key_place
+        items = {}
+        for key, item in value.items():
+            item_place = _place_in(value, key, plain_place).replace(DATA, "data")  # not by a key
+            if _is_data(value, key, place) and (place.startswith(DATA) or not root_of(item_place)):
+                item_place = DATA + item_place
+            new_key = change(key_place, key)
+            items[new_key] = map_values(item, change, item_place)
+        return items
     if isinstance(value, list):
         with contextlib.suppress(TypeError, ValueError):
             if place.endswith(("source", "text")):  # a notebook's lines
@@ -66,7 +97,8 @@ def map_values(value: Any, change: Callable[[str, Any], Any], place: str = "") -
         ids = _ids(value)  # a field may refer to another entry
 
         def besides_ids(place: str, item: Any) -> Any:
-            is_id = item in ids and root_of(place) and not rule_of(place)
+            plain_place = place.removeprefix(DATA)
+            is_id = item in ids and root_of(plain_place) and not rule_of(plain_place)
             return item if is_id else change(place, item)
 
         return [map_values(item, besides_ids if ids else change, place) for item in value]
@@ -79,6 +111,32 @@ def map_values(value: Any, change: Callable[[str, Any], Any], place: str = "") -
 
 def _ids(rows: Iterable[Any]) -> set[str]:
     return {str(row.get("id")) for row in rows if isinstance(row, dict) and "type" in row}
+
+
+def can_hold_data(key: str) -> bool:
+    """Return whether the item under a key of some data is data too."""
+    return key not in _DIAGNOSTIC_KEYS and not is_secret_name(key)
+
+
+def _is_data(row: dict[str, Any], key: str, place: str) -> bool:
+    if not can_hold_data(str(key)) or row.get("name") == "stderr" or _has_secret_column(row):
+        return False
+    if place.startswith(DATA):
+        return True
+    is_output = key == "outputs" and "cell_type" in row
+    is_debug_value = key == "value" and row.get("kind") == "debug"
+    if is_debug_value:
+        place = f"{place}.{row.get('property')}"
+    is_start = key in _DATA_KEYS or is_output or is_debug_value
+    return is_start and all(map(can_hold_data, place.split(".")))
+
+
+def _has_secret_column(table: dict[str, Any]) -> bool:
+    """Return whether a table's preview or window has a column with a secret's name."""
+    names = table.get("columns")
+    if isinstance(names, list):
+        return any(isinstance(name, str) and is_secret_name(name) for name in names)
+    return bool(table.get("has_secret_column"))
 
 
 def _place_in(row: dict[str, Any], key: str, place: str) -> str:
@@ -103,6 +161,7 @@ def _place_in(row: dict[str, Any], key: str, place: str) -> str:
 
 
 def _hidden(place: str, value: Any) -> list[Hidden]:
+    place = place.removeprefix(DATA)
     if value is None or isinstance(value, bool):
         return []
     if not isinstance(value, str) and rule_of(place) in ("", "" if root_of(place) else "name"):
@@ -110,17 +169,20 @@ def _hidden(place: str, value: Any) -> list[Hidden]:
     path = _RECEIVER.search(place) and re.search(r"://[^\s/]+/(\S+)", str(value))
     if path and PLACEHOLDER.sub("", path[1]).strip("/"):
         before = hidden_in_page(value[: path.start(1)], place)
-        return [*before, Hidden(*path.span(1), "url", path[1], "header")]
+        return [*before, Hidden(*path.span(1), "url", path[1], "header", is_credential=True)]
     return list(hidden_in_page(str(value), place))
 
 
-def masked_value(place: str, value: Any) -> Any:
-    """Return a scalar without its hidden parts.
+def masked_value(
+    place: str, value: Any, *, is_shown: Callable[[Hidden], bool] = lambda _: False
+) -> Any:
+    """Return a scalar without its hidden parts, except those that ``is_shown`` accepts.
 
     >>> masked_value("url", "http://plant/a?appid=k3y&page=2")
     'http://plant/a?appid=[secret]&page=2'
     """
-    return replaced(str(value), parts) if (parts := _hidden(place, value)) else value
+    parts = [part for part in _hidden(place, value) if not is_shown(part)]
+    return replaced(str(value), parts) if parts else value
 
 
 def refuse_masked_copy(new: Iterable[Mapping[str, Any]], old: Iterable[Mapping[str, Any]]) -> None:
@@ -150,6 +212,18 @@ def likely_secrets(data: Any, flow: Iterable[Any] = (), *, certain: bool = False
     {'4f9a1c77': 'code', '1c774f9a': 'A'}
     """
     names: dict[str, str] = {}
+    for hidden in hidden_values(data, flow, certain=certain):
+        for text in hidden.texts:
+            names.setdefault(text, hidden.name)
+    return names
+
+
+def hidden_values(
+    data: Any, flow: Iterable[Any] = (), *, certain: bool = False
+) -> list[HiddenValue]:
+    """Return each hidden value in JSON data, in order; the arguments are as in `likely_secrets`."""
+    values: list[HiddenValue] = []
+    ids = _ids(flow)
     fields = (f"{k} {row[k]}" for row in flow if isinstance(row, dict) for k in row if k != "env")
     used = {*re.findall(r"\w+", " ".join(m[0] for f in fields if (m := _USES_SECRET.search(f))))}
 
@@ -158,18 +232,27 @@ def likely_secrets(data: Any, flow: Iterable[Any] = (), *, certain: bool = False
             place = place.replace("env", "headers", 1)
         for part in _hidden(place, value):
             is_key = _KEY.fullmatch(part.value) and _ASSIGNS.match(place)
-            texts = PLACEHOLDER.split(part.value) if part.rule or is_key or not certain else []
-            if not certain and "secret" not in "".join(PLACEHOLDER.findall(part.value)):
-                texts += [part.value, re.sub(r"([{}])\1", r"\1", part.value)]  # braces may be text
-            for text in texts:
-                secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", text)
-                is_word = all(map(is_ordinary, secret.split())) and not _PASSPHRASE.search(secret)
-                is_long = len(secret) >= SHORTEST and not (part.rule == "query" and is_word)
-                if is_long or (part.rule == "name" and looks_secret(secret)):
-                    is_unnamed = part.rule != "query" and part.name in _FREE_TEXT
-                    names.setdefault(secret, "a possible key" if is_unnamed else part.name)
+            if (certain and not (part.rule or is_key)) or part.value in ids:
+                continue
+            is_unnamed = part.rule != "query" and part.name in _FREE_TEXT
+            name = "a possible key" if is_unnamed else part.name
+            texts = [text for text in _recognizable_texts(part, certain=certain) if text not in ids]
+            # A service may take its key under any name, and repeat it in its response.
+            is_sent = part.rule == "query" and bool(texts) and not place.startswith(DATA)
+            values.append(HiddenValue(part.value, name, texts, part.is_credential or is_sent))
         return value
 
     map_values(data, note)
-    ids = _ids(flow)
-    return {secret: name for secret, name in names.items() if secret not in ids}
+    return values
+
+
+def _recognizable_texts(part: Hidden, *, certain: bool) -> Iterator[str]:
+    texts = PLACEHOLDER.split(part.value)
+    if not certain and "secret" not in "".join(PLACEHOLDER.findall(part.value)):
+        texts += [part.value, re.sub(r"([{}])\1", r"\1", part.value)]  # braces may be text
+    for text in texts:
+        secret = re.sub(r"(?i)^(?:bearer|basic|token) ", "", text)
+        is_word = all(map(is_ordinary, secret.split())) and not _PASSPHRASE.search(secret)
+        is_long = len(secret) >= SHORTEST and not (part.rule == "query" and is_word)
+        if is_long or (part.rule == "name" and looks_secret(secret)):
+            yield secret

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.values.deferred import Deferred, is_deferred
 from vgd_kernel.model.values.table_values import type_name
@@ -144,6 +145,7 @@ class TableView:
             "total": len(order),
             "labels": [str(label) for label in grid.labels.take(window)],
             "cells": [[column[row] for column in cells] for row in range(len(window))],
+            **grid.secret_flag(shown),
         }
 
     def statistics(self, column: int) -> dict[str, Any]:
@@ -152,7 +154,7 @@ class TableView:
         Raises:
             FlowError: There is no such column.
         """
-        return self._grid.column(column).statistics()
+        return self._grid.column(column).statistics() | self._grid.secret_flag([column])
 
 
 class DeferredView(TableView):
@@ -189,8 +191,8 @@ class DeferredView(TableView):
         return window | {"total": self._deferred.measure()[0]}
 
     def statistics(self, column: int) -> dict[str, Any]:
-        _Grid(self._slice(0, _PAGE_ROWS)).column(column)  # raises if there is none
-        return _Grid(self._deferred.column(column)).column(0).statistics()
+        flag = _Grid(self._slice(0, _PAGE_ROWS)).secret_flag([column])  # raises if there is none
+        return _Grid(self._deferred.column(column)).column(0).statistics() | flag
 
 
 def _check_window(rows: range, columns: range) -> None:
@@ -211,6 +213,11 @@ class _Grid:
         self.labels = index if is_numbering else pd.RangeIndex(len(index))
         self.width = self._levels + self.frame.shape[1]
         self._columns: dict[int, _Column] = {}
+
+    def secret_flag(self, positions: Iterable[int]) -> dict[str, bool]:
+        """Flag a response with cells under a secret's name, which viewers' masks cannot see."""
+        names = (str(self.column(position).to_json()["name"]) for position in positions)
+        return {"has_secret_column": True} if any(map(is_secret_name, names)) else {}
 
     def column(self, position: int) -> _Column:
         import pandas as pd

@@ -242,6 +242,7 @@ MIGRATIONS: tuple[str, ...] = (
     """,
     # 0: stored by a release that left secret parameters in it; see `move_secrets`
     "ALTER TABLE scheduled_job ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
+    "CREATE TABLE released_value (digest TEXT PRIMARY KEY) STRICT",
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

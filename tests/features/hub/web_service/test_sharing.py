@@ -9,8 +9,10 @@ from types import SimpleNamespace
 from urllib.parse import quote
 
 import httpx
+import pandas as pd
 import pytest
 from jupyterhub.services.auth import HubOAuth
+from nbformat.v4 import new_code_cell, new_notebook, new_output
 from plain_values import PLAIN, notebook_with_values, plain, plain_flow
 from tornado.httpserver import HTTPServer
 from tornado.testing import bind_unused_port
@@ -23,9 +25,10 @@ import vgd_kernel as vgd
 from vgd_kernel.app import deployment_services
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.audit.log import AuditLog
+from vgd_kernel.features.hub.releases import ReleaseTable
 from vgd_kernel.features.hub.web_service.auth import HubHandler
 from vgd_kernel.features.hub.web_service.gateway import WITHDRAWN, routes
-from vgd_kernel.features.hub.web_service.sharing import ShareManager
+from vgd_kernel.features.hub.web_service.sharing import ShareManager, ShareStore
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.runs import RunTable
@@ -571,3 +574,164 @@ async def test_sharing_a_pipeline_warns_about_its_steps_and_moves_its_parameters
     stored = (await keeper.platform[Schedule].get(job)).parameters
     assert stored != values
     assert keeper.platform.secrets.with_variables(stored) == values
+
+
+GENE, DOI, PASSWORD = "ENSG00000139618", "10.1038/s41586-020-2649-2", "Zq7tiger4Lily"
+PRINTED = f"model resnet50v2, run SRR1553607 {DOI}"
+GENE_CODE = f"""gene, series, doi = "{GENE}", "GSE183947", "{DOI}"
+password = "{PASSWORD}"
+print("model resnet50v2, run SRR1553607", doi, password)
+pd.DataFrame({{"gene": [gene], "series": [series], "sample": ["S2026A0413"]}})"""
+
+
+async def add_gene_job(service, keeper, root):
+    """Add a job that has run, whose outputs repeat the identifiers and the password in its code."""
+    table = pd.DataFrame({"gene": [GENE], "series": ["GSE183947"], "sample": ["S2026A0413"]})
+    outputs = [
+        new_output("stream", text=f"{PRINTED} {PASSWORD}\n"),
+        new_output("display_data", {"text/html": table._repr_html_()}),
+    ]
+    notebook = new_notebook(cells=[new_code_cell(GENE_CODE, outputs=outputs)])
+    notebook.metadata = json.loads(notebook_with_values())["metadata"]
+    (root / "weekly.ipynb").write_text(json.dumps(notebook))
+    table.to_csv(root / "genes.csv")
+    job = (await service.ask("ada", "POST jobs", {"target": "weekly.ipynb"}, expect=201))["id"]
+    facts = {"job": job, "finished": 3, "output": "weekly.ipynb", "files": ("genes.csv",)}
+    good = JobRun(id="r", state="succeeded", scheduled=1, results={"top": GENE}, **facts)
+    bad = JobRun(id="f", state="failed", scheduled=2, error=f"KeyError: {GENE}", **facts)
+    keeper.platform.store[RunTable].add_all([good, bad])
+    return job
+
+
+async def report_for(service, who, path):
+    answer = await service.http.get(f"reports/{path}", headers=as_token(who))
+    return answer.raise_for_status().text
+
+
+@pytest.fixture
+def share_command(service, monkeypatch, capsys):
+    monkeypatch.setenv("VGD_HUB_SERVICE", service.url)
+    monkeypatch.setenv("JUPYTERHUB_API_TOKEN", "ada")
+
+    async def run(words):
+        assert await asyncio.to_thread(main, f"share {words} --space ada".split()) == 0
+        return capsys.readouterr()
+
+    return run
+
+
+async def test_a_shared_report_shows_identifiers_but_no_secret(
+    service, keeper, jp_root_dir, share_command
+):
+    job = await add_gene_job(service, keeper, jp_root_dir)
+    advice = (await share_command("add job weekly --with eve")).err
+    assert [line for line in advice.splitlines() if "cell 1" in line] == [
+        "  cell 1 of the notebook: password"
+    ]
+    assert "`vgd share hidden job weekly --space ada`" in advice
+    for query in ("", "?format=html", "?file=genes.csv"):
+        page = await report_for(service, "eve", f"ada/{job}{query}")
+        assert all(value in page for value in (GENE, "GSE183947", "S2026A0413"))
+        assert "file" in query or f"{PRINTED} [secret]" in page
+    assert (await service.ask("eve", f"GET jobs/{job}/runs/r"))["results"] == {"top": GENE}
+    # The viewers of a group also read errors and code, which keep the stricter rule.
+    assert "KeyError: [secret]" in await report_for(service, "eve", f"@plant/{job}?run=f")
+    file = await service.ask("eve", "GET files/weekly.ipynb", space="@plant")
+    (cell,) = json.loads(base64.b64decode(file["content"]))["cells"]
+    assert '"model [secret], run [secret]"' in cell["source"]
+    assert cell["outputs"][0]["text"] == f"{PRINTED} [secret]\n"
+    file = await service.ask("eve", "GET files/genes.csv", space="@plant")
+    assert GENE in base64.b64decode(file["content"]).decode()
+
+
+async def test_only_the_owner_releases_a_value_and_never_a_stored_secret(
+    service, keeper, jp_root_dir, share_command, fits
+):
+    job = await add_gene_job(service, keeper, jp_root_dir)
+    await service.share("job", job, "eve")
+    await service.share("job", job, "ben", "edit")
+    route = f"hidden-values?kind=job&name={job}"
+    listed = await service.ask("ada", f"GET {route}")
+    fits("#/components/schemas/HiddenValues", listed)
+    ids = {row["value"]: row["id"] for row in listed["values"]}
+    assert ids.keys() == {GENE, DOI, "GSE183947", "resnet50v2", "SRR1553607", "S2026A0413", None}
+    release = {"release": [ids[GENE]]}
+
+    async def is_visible():
+        return GENE in (await service.ask("eve", f"GET jobs/{job}/runs/f"))["error"]
+
+    for who, space in (("eve", "ada"), ("ben", "ada"), ("rui", "@plant"), ("edi", "@plant")):
+        await service.ask(who, f"GET {route}", space=space, expect=403)
+        await service.ask(who, f"POST {route}", release, space=space, expect=403)
+    await service.ask("ada", f"POST {route}", {"release": [ids[GENE], "other"]}, expect=400)
+    assert not await is_visible()
+    assert "released" in (await share_command(f"hidden job weekly --release {ids[GENE]}")).out
+    assert await is_visible()
+    assert keeper.platform.store[ReleaseTable].all() == {ids[GENE]}
+    await share_command(f"hidden job weekly --hide {ids[GENE]}")
+    assert not await is_visible()
+    audit = (service.folder / "audit.jsonl").read_text()
+    assert ids[GENE] in audit
+    assert GENE not in audit
+    # A value that is stored later is hidden again, in data too.
+    await service.ask("ada", f"POST {route}", release)
+    keeper.platform.secrets.set("vendor", {"value": GENE})
+    assert not await is_visible()
+    assert GENE not in await report_for(service, "eve", f"ada/{job}")
+    assert GENE not in str(await service.ask("ada", f"GET {route}"))
+    assert "stored secret" in str(await service.ask("ada", f"POST {route}", release, expect=400))
+
+
+async def test_a_share_of_an_earlier_release_stays_masked_until_it_is_confirmed(
+    service, keeper, jp_root_dir, share_command
+):
+    job = await add_gene_job(service, keeper, jp_root_dir)
+    stored = {
+        "kind": "job", "name": job, "to": "eve", "may": "look", "id": "0123456789abcdef",
+        "space": "ada", "title": "weekly", "by": "ada", "created": 1.0,
+    }  # fmt: skip
+    (service.folder / "shares.json").write_text(json.dumps([stored]))
+    service.sharing._shares = ShareStore(service.folder)
+    first = json.loads((await share_command("hidden job weekly --json")).out.splitlines()[0])
+    await share_command(f"hidden job weekly --release {first['id']}")
+    await service.share("report", job, "ben")
+    assert GENE in await report_for(service, "ben", f"ada/{job}")
+    await service.ask("eve", f"POST shares/{stored['id']}/confirmation", expect=400)
+    assert GENE not in await report_for(service, "eve", f"ada/{job}")
+    assert "vgd share confirm" in (await share_command("add job weekly --with eve --may run")).err
+    assert "model [secret], run [secret]" in await report_for(service, "eve", f"ada/{job}")
+    for path in ("jobs", f"jobs/{job}/runs"):
+        assert GENE not in str(await service.ask("eve", f"GET {path}"))
+    await share_command("confirm job weekly")
+    assert PRINTED in await report_for(service, "eve", f"ada/{job}")
+    assert GENE in (await service.ask("eve", f"GET jobs/{job}/runs/f"))["error"]
+    assert all(share.is_confirmed for share in ShareStore(service.folder).all())
+
+
+async def test_a_viewer_sees_the_identifiers_in_a_deployments_tables(service):
+    rows = json.dumps([{"gene": GENE}])
+    flow = [
+        {"id": "tab", "type": "tab"},
+        {"id": "in", "type": "inject", "z": "tab", "props": [{"p": "payload"}], "payload": rows,
+         "payloadType": "json", "wires": [["out"]]},
+        {"id": "out", "type": "debug", "z": "tab", "wires": []},
+    ]  # fmt: skip
+    await service.ask("ada", "PUT deployments/genes", {"flow": flow}, expect=201)
+    await service.share("deployment", "genes", "ben", "run")
+    stream = f"{service.url.replace('http', 'ws')}spaces/ada/vgd/api/deployments/genes/stream"
+    async with connect(stream, additional_headers=as_token("ben"), proxy=None) as socket:
+
+        async def query(question, **args):
+            frame = {"kind": "ask", "id": "1", "question": question}
+            await socket.send(json.dumps(frame | {"args": {"node": "in", **args}}))
+            return (await next_frame(socket, "answer"))["value"]
+
+        while not (await next_frame(socket, "live"))["nodes"]:
+            pass  # the worker retains messages only once it is watched
+        await socket.send(json.dumps({"kind": "command", "command": "press", "node": "in"}))
+        answer = await service.ask("ben", "GET deployments/genes/messages?wait_s=30")
+        (message,) = answer["messages"]
+        assert message["value"] == message["msg"]["payload"] == [{"gene": GENE}]
+        ref = (await query("data.node"))["outputs"][0]["messages"][0]["ref"]
+        assert (await query("data.rows", ref=ref))["cells"] == [[GENE]]
+    assert GENE not in str(await service.ask("ben", "GET deployments/genes/revisions/1"))

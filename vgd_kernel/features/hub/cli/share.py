@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import argparse
+import contextlib
+import shlex
 import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -21,6 +23,8 @@ HELP = "share a report, job, deployment or flow with a JupyterHub user or group"
 PERMISSION = {
     "add": "spaces:share",
     "rm": "spaces:share",
+    "hidden": "spaces:share",
+    "confirm": "spaces:share",
     "list": "spaces:read",
     "received": "spaces:read",
 }
@@ -33,7 +37,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     verbs = parser.add_subparsers(dest="verb", required=True, metavar="VERB")
     add = verbs.add_parser("add", help="share something, or change the recipient's access")
     remove = verbs.add_parser("rm", help="revoke a share")
-    for verb in (add, remove):
+    hidden = verbs.add_parser("hidden", help="list or release the values that viewers do not see")
+    confirm = verbs.add_parser("confirm", help="let a share from an earlier release show all data")
+    for verb in (add, remove, hidden, confirm):
         verb.add_argument("kind", choices=KINDS, help="kind of item; a report belongs to a job")
         verb.add_argument(
             "name", metavar="NAME", help="name of the job or deployment, or the flow's file"
@@ -50,9 +56,15 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         ),
     )  # fmt: skip
     add.add_argument("--move-secrets", action="store_true", help="move plain-text secrets first")
-    remove.add_argument(
-        "--with", dest="to", default="", metavar="WHOM", help="a user or @GROUP (default: all)"
-    )
+    for verb in (remove, confirm):
+        verb.add_argument(
+            "--with", dest="to", default="", metavar="WHOM", help="a user or @GROUP (default: all)"
+        )
+    for option, text in (
+        ("--release", "show these values to all viewers of the space's items"),
+        ("--hide", "hide these released values again"),
+    ):
+        hidden.add_argument(option, action="extend", nargs="+", default=[], metavar="ID", help=text)
     verbs.add_parser("list", help="list what you share")
     verbs.add_parser("received", help="list what others share with you; use it with --space")
     take_json(verbs.choices.values())
@@ -67,6 +79,12 @@ def run(arguments: argparse.Namespace) -> int:
                     say(f"The report is at {client.report_url(shares[0]['name'])}", error=True)
             case "rm":
                 shares = client.withdraw([arguments.kind], _name(client, arguments), arguments.to)
+            case "hidden":
+                _hidden(client, arguments)
+                return 0
+            case "confirm":
+                name = _name(client, arguments)
+                shares = client.confirm_shares(arguments.kind, name, arguments.to)
             case "list":
                 shares = client.shares()
             case _:
@@ -76,13 +94,53 @@ def run(arguments: argparse.Namespace) -> int:
         _RECEIVED_COLUMNS if arguments.verb == "received" else _SHARED_COLUMNS,
         as_json=arguments.json,
     )
+    if arguments.verb in ("add", "list") and not all(each.get("is_confirmed") for each in shares):
+        titles = dict.fromkeys(each["title"] for each in shares if not each.get("is_confirmed"))
+        say(
+            "vgd: note: shares from an earlier release still hide released values and data that "
+            f"looks random: {', '.join(titles)}. To show them, run `vgd share confirm KIND NAME`.",
+            error=True,
+        )
     return 0
+
+
+def _hidden(client: Client, arguments: argparse.Namespace) -> None:
+    rows = client.hidden_values(
+        arguments.kind, _name(client, arguments), release=arguments.release, hide=arguments.hide
+    )
+    if not arguments.json:
+        rows = [row | {"state": _state(row)} for row in rows]
+    print_rows(rows, ("id", "state", "place", "name", "value"), as_json=arguments.json)
+
+
+def _state(row: dict[str, Any]) -> str:
+    if row["is_released"]:
+        return "released"
+    return "stored secret" if row["is_stored"] else "hidden"
+
+
+def _note_hidden(client: Client, arguments: argparse.Namespace, name: str) -> None:
+    """Point to the values that are hidden only as a precaution."""
+    rows = []
+    with contextlib.suppress(VgdError):  # a runner may share an item, but not read its values
+        rows = client.hidden_values(arguments.kind, name)
+    if any(row["value"] and not row["is_released"] for row in rows):
+        command = ["vgd", "share", "hidden", arguments.kind, arguments.name]
+        if arguments.space:
+            command += ["--space", arguments.space]
+        say(
+            "vgd: note: values that could be keys are hidden from viewers in code, fields and "
+            f"logs, but shown in results. To list or release them, run `{shlex.join(command)}`.",
+            error=True,
+        )
 
 
 def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
     """Share with each recipient; on failure, report those that already succeeded."""
     name = _name(client, arguments)
     _warn(client, arguments, name, move=arguments.move_secrets)
+    if (arguments.kind, arguments.may) != ("report", "look"):  # a report shows no code
+        _note_hidden(client, arguments, name)
     shares: list[dict[str, Any]] = []
     for to in arguments.to:
         try:

@@ -13,6 +13,7 @@ from vgd_server.people import person_of
 from vgd_kernel.features.hub.group_files import GroupFiles
 from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.jobs.extension import saving
+from vgd_kernel.features.jobs.run_report import TABLES
 from vgd_kernel.model.errors import FlowError
 
 
@@ -50,6 +51,7 @@ class FileHandler(_Handler):
             raise web.HTTPError(403, refusal("jobs:change"))
         content = await asyncio.to_thread(self.files().read, path)
         content = await self.settings["vgd_intake"].take_out_of_file(content, path)
+        self.sends_data = path.lower().endswith((*TABLES, ".report.html"))
         self.answer({"path": path, "content": base64.b64encode(content).decode()})
 
     @allowed("jobs:change")

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import itertools
-import json
 import re
 from functools import partial
 from pathlib import Path
@@ -14,12 +12,12 @@ from tornado import web
 from vgd_server.access import allowed, has_permission, refusal
 from vgd_server.base import VGDHandler
 from vgd_server.people import person_of
+from vgd_server.viewers import Mask, mask_of
 
 from vgd_kernel.app import secret_store
-from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.hub.extension import code_in, steps_of
-from vgd_kernel.features.jobs.approvals import text_of
+from vgd_kernel.features.hub.extension import code_in
+from vgd_kernel.features.hub.routes.item_code import Part, parts_of
 from vgd_kernel.features.jobs.extension import saving
 from vgd_kernel.features.jobs.notebook_secrets import reference
 from vgd_kernel.features.jobs.running.flow_parameters import STARTING
@@ -28,13 +26,21 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.hidden_values import likely_secrets
+from vgd_kernel.model.security.hidden_values import hidden_values, likely_secrets
 from vgd_kernel.model.security.literal_secrets import with_values
 from vgd_kernel.services.secrets.intake import Intake
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import write_atomic
 
-_JOB_FIELDS = {"notify": "a notification", "parameters": "the job's parameters"}
+
+async def requested_item(handler: VGDHandler, action: str) -> tuple[str, str]:
+    """Return the kind and name of the query's item, if the user may ``read`` or ``change`` it."""
+    kind, name = (handler.get_query_argument(key, "") for key in ("kind", "name"))
+    if kind not in ("job", "deployment", "flow"):
+        raise FlowError(f"Unknown kind {kind[:40]!r}. Use job, deployment or flow.")
+    if not await has_permission(handler, needed := f"{kind}s:{action}"):
+        raise web.HTTPError(403, refusal(needed))
+    return kind, name
 
 
 class PlainSecretsHandler(VGDHandler):
@@ -48,11 +54,7 @@ class PlainSecretsHandler(VGDHandler):
         await self._list(move=True)
 
     async def _list(self, *, move: bool) -> None:
-        kind, name = (self.get_query_argument(key, "") for key in ("kind", "name"))
-        if kind not in ("job", "deployment", "flow"):
-            raise FlowError(f"Unknown kind {kind[:40]!r}. Use job, deployment or flow.")
-        if not await has_permission(self, needed := f"{kind}s:{'change' if move else 'read'}"):
-            raise web.HTTPError(403, refusal(needed))
+        kind, name = await requested_item(self, "change" if move else "read")
         if move and kind == "flow":  # before the request is forwarded to a hub's space
             await self._move_in_file(name)
         platform = await self.platform()
@@ -69,29 +71,17 @@ class PlainSecretsHandler(VGDHandler):
             scope = f"flow:{source}" if source else f"{kind}:{name}"
             return moved(revision.flow, scope) if revision.deployment == name else revision.flow
 
-        rows, path, text = [], name, ""
-        if kind == "job":
+        path = name
+        if move and kind == "job":
             job = (await platform[Schedule].get(name)).model_dump(mode="json")
-            rows, path = [{field: job[field]} for field in _JOB_FIELDS], job["target"]
-            if move and (new := await asyncio.to_thread(moved, rows)) != rows:
-                await platform[Schedule].change(name, (rows := new)[0] | new[1], by=self.user)
-        if kind == "deployment":  # a reference runs like its value, so nothing restarts
-            if move:
-                change = platform.store[DeploymentTable].change_flows
-                await asyncio.to_thread(change, "id", in_revision)  # every flow has an "id"
-            revisions = await platform[Deployments].revisions(name)
-            rows = [entry for revision in revisions for entry in revision.flow]
-            file = platform.root / revisions[-1].origin.folder / f"{name}.flow.json"
-            text = json.dumps(revisions[-1].flow)
-        elif (file := (platform.root / path).resolve()).is_relative_to(platform.root):
-            rows += await asyncio.to_thread(code_in, file)
-            text = await asyncio.to_thread(text_of, file)
-        in_steps = await asyncio.to_thread(_in_steps, file, text, platform.root) if text else []
-        listed = await asyncio.to_thread(_listed, rows, path)
-        if kind == "job":  # its file is not changed
-            own = _JOB_FIELDS.values()
-            listed = [row if row["place"] in own else row | {"is_movable": False} for row in listed]
-        self.answer({"secrets": listed + in_steps})
+            rows, path = [{field: job[field]} for field in ("notify", "parameters")], job["target"]
+            if (new := await asyncio.to_thread(moved, rows)) != rows:
+                await platform[Schedule].change(name, new[0] | new[1], by=self.user)
+        if move and kind == "deployment":  # a reference runs like its value, so nothing restarts
+            change = platform.store[DeploymentTable].change_flows
+            await asyncio.to_thread(change, "id", in_revision)  # every flow has an "id"
+        path, parts = await parts_of(platform, kind, name)
+        self.answer({"secrets": await asyncio.to_thread(_listed, parts, path, await mask_of(self))})
 
     async def _move_in_file(self, path: str) -> None:
         """Rewrite a flow file, once both its owner's notebooks and their space have its secrets."""
@@ -112,16 +102,6 @@ class PlainSecretsHandler(VGDHandler):
         async with saving(self, path):
             text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)
             await asyncio.to_thread(write_atomic, file, text.encode())
-
-
-def _in_steps(file: Path, text: str, root: Path) -> list[dict[str, Any]]:
-    return [
-        {"place": f"the code in the {kind} {step.name}", "name": name, "is_movable": False}
-        for step in steps_of(file, text, root)
-        for kind in ["module" if step.suffix == ".py" else "step"]
-        for code in [code_in(step)]
-        for name in dict.fromkeys(likely_secrets(code, code).values())
-    ]
 
 
 def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
@@ -159,18 +139,19 @@ def _moved(rows: list[Any], target: str, intake: Intake) -> list[Any]:
     return [row if "cell_type" in row else in_row(row) for row in rows]
 
 
-def _listed(rows: list[Any], target: str) -> list[dict[str, Any]]:
+def _listed(parts: list[Part], target: str, mask: Mask) -> list[dict[str, Any]]:
+    """List the secrets, and the possible keys that would be moved with them, unless released."""
     listed: dict[tuple[str, str], bool] = {}
-    cells = itertools.count(1)
-    for row, moved in zip(rows, _moved(rows, target, Intake({}, "", installed())), strict=True):
-        left = likely_secrets(moved, rows)
-        if "cell_type" in row:
-            place = f"cell {next(cells)} of the notebook"
-        else:
-            label = row.get("name") or row.get("label") or row.get("notebook") or row.get("id")
-            place = f'{row["type"]} "{label}"' if label else _JOB_FIELDS[next(iter(row))]
-        secrets = likely_secrets(row, rows)
-        listed |= {(place, name): text not in left for text, name in secrets.items()}
+    for part in parts:
+        moved = part.content
+        if part.is_rewritable:
+            (moved,) = _moved([part.content], target, Intake({}, "", installed()))
+        left = likely_secrets(moved, part.flow)
+        for hidden in hidden_values(part.content, part.flow):
+            is_movable = left.keys().isdisjoint(hidden.texts)
+            is_secret = hidden.is_secret or is_movable or mask.is_stored(hidden.value)
+            if hidden.texts and is_secret and not mask.is_released(hidden.value):
+                listed[part.place, hidden.name] = is_movable
     return [{"place": p, "name": name, "is_movable": can} for (p, name), can in listed.items()]
 
 

@@ -41,4 +41,16 @@ class ShareHandler(VGDHandler):
         raise FlowError(ALONE)
 
 
-ROUTES = [("/spaces", SpacesHandler), ("/shares", SharesHandler), ("/shares/{id}", ShareHandler)]
+class ConfirmationHandler(VGDHandler):
+    @allowed("spaces:share")
+    async def post(self, id: str) -> None:
+        await self.platform()
+        raise FlowError(ALONE)
+
+
+ROUTES = [
+    ("/spaces", SpacesHandler),
+    ("/shares", SharesHandler),
+    ("/shares/{id}", ShareHandler),
+    ("/shares/{id}/confirmation", ConfirmationHandler),
+]

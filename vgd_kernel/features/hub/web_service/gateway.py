@@ -26,6 +26,7 @@ from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.share_routes import (
+    ConfirmationHandler,
     MembershipsHandler,
     ShareHandler,
     SharesHandler,
@@ -120,10 +121,19 @@ class _ProxyHandler(HubHandler):
         permissions = tuple(sorted(whole | shared))
         is_partial = permissions != member.permissions
         person = replace(member, permissions=permissions, is_partial=is_partial, is_guest=not whole)
+        if person.is_guest:
+            person = replace(person, has_confirmed_share=self._is_confirmed(space, user, path))
         kind, name = GUEST_ROUTES.addressed_item("GET", path) or ("job", "")
         grants = self.grants_in(space, user, with_token=True)
         rights = {*member.permissions, *grants.get(("job" if kind == "report" else kind, name), ())}
         return replace(person, may_edit=() if self.has_token else tuple(rights & EDITING))
+
+    def _is_confirmed(self, space: str, user: User, path: str) -> bool:
+        """Return whether a confirmed share opens the requested item, or every item of a list."""
+        shares = [share for share in self.shares_for(user) if share.space == space]
+        if item := GUEST_ROUTES.addressed_item(str(self.request.method), path):
+            return any(share.is_confirmed for share in shares if item in share.grants())
+        return all(share.is_confirmed for share in shares)
 
     async def _shared(
         self, space: str, grants: Grants, path: str, whole: frozenset[str]
@@ -338,6 +348,7 @@ def routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
         (api + "spaces", MembershipsHandler),
         (api + "shares", SharesHandler),
         (api + "shares/([^/]+)", ShareHandler),
+        (api + "shares/([^/]+)/confirmation", ConfirmationHandler),
         (api + ".+", SpaceHandler),
     ]
 

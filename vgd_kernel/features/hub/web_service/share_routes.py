@@ -98,6 +98,11 @@ class SharesHandler(_SpaceApiHandler):
                 403, "You cannot share permissions that you do not have: %s", refusal(missing[0])
             )
         await self._check_receiver(space, plan.to)
+        earlier = [
+            each
+            for each in self.sharing.all()
+            if (each.space, each.name, each.to) == (space, plan.name, plan.to)
+        ]
         share = Share(
             **plan.model_dump(),
             id=secrets.token_hex(8),
@@ -105,6 +110,7 @@ class SharesHandler(_SpaceApiHandler):
             title=await self._title(space, plan),
             by=person.username,
             created=time.time(),
+            is_confirmed=all(each.is_confirmed for each in earlier),  # a new level confirms nothing
         )
         await self.sharing.give(share, address=person.address)
         self.set_status(201)
@@ -141,6 +147,17 @@ class SharesHandler(_SpaceApiHandler):
                 f"The space {space} has no {kind} {plan.name!r}. List them to find the right {key}."
             )
         return str(thing["name"]) if kind == "job" else plan.name
+
+
+class ConfirmationHandler(_SpaceApiHandler):
+    """``/shares/{id}/confirmation``."""
+
+    async def post(self, space: str, id: str) -> None:
+        _, person = await self.member(space, "spaces:share")
+        share = await self.sharing.confirm(space, id, who=person.username, address=person.address)
+        if share is None:
+            raise web.HTTPError(404, "The share %r was not found in this space.", id)
+        self.finish(share.model_dump())
 
 
 class ShareHandler(_SpaceApiHandler):

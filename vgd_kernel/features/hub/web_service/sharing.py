@@ -61,6 +61,19 @@ class ShareManager:
         was = f" (before: to {before.may})" if before else ""
         self._note(f"shared {_text(share)}{was}", before, share, share.by, address)
 
+    async def confirm(self, space: str, id: str, *, who: str, address: str) -> Share | None:
+        """Set `Share.is_confirmed`, and return the share if it exists."""
+        changes = await asyncio.to_thread(
+            self._shares.change,
+            lambda share: (share.space, share.id) == (space, id),
+            lambda share: share.model_copy(update={"is_confirmed": True}),
+        )
+        if not changes:
+            return None
+        before, after = changes[0]
+        self._note(f"confirmed sharing {_text(after)}", before, after, who, address)
+        return after
+
     async def withdraw(
         self, matches: Callable[[Share], bool], *, who: str, address: str = "", why: str = ""
     ) -> list[Share]:

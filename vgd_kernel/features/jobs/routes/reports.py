@@ -2,6 +2,7 @@
 
 import asyncio
 import mimetypes
+from functools import partial
 from pathlib import Path
 from typing import Any
 from urllib.parse import quote
@@ -19,6 +20,7 @@ from vgd_kernel.features.jobs.run_report import RunReport, report_url
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.security.hidden_values import DATA
 
 FORMATS = ("page", "html", "pdf", "link")
 
@@ -28,6 +30,7 @@ MAX_BYTES = 100_000_000
 
 class ReportHandler(VGDHandler):
     content_security_policy = POLICY
+    sends_data = True
 
     @allowed("jobs:read", share="report")
     async def get(self, id: str) -> None:
@@ -45,15 +48,18 @@ class ReportHandler(VGDHandler):
         run = _chosen(job, runs, named)
         report = RunReport(Path(self.contents_manager.root_dir), job.name, run)
         name, pdf = self.get_query_argument("file", ""), None
-        if (name or form == "pdf") and await is_viewer(self, "jobs"):  # a PDF is masked earlier
-            pdf = await asyncio.to_thread(report.masked_pdf, name, (await mask_of(self)).content)
+        error = "" if person_of(self).is_guest else run.error
+        if await is_viewer(self, "jobs"):
+            mask = (await mask_of(self)).content
+            error = (await asyncio.to_thread(mask, error.encode())).decode()  # it is not data
+            if name or form == "pdf":  # a PDF is masked before it is printed
+                pdf = await asyncio.to_thread(report.masked_pdf, name, partial(mask, place=DATA))
         if pdf:
             self._download(name.rpartition("/")[2] or f"{file_stem(job.name)}.pdf", pdf)
         elif name:
             self._download(name.rpartition("/")[2], await asyncio.to_thread(_file, report, name))
         elif form == "page":
             page, files = await asyncio.to_thread(lambda: (report.page(), report.files()))
-            error = "" if person_of(self).is_guest else run.error
             self.set_header("Content-Type", "text/html; charset=utf-8")
             self.finish(report_page(job, run, page, files=files, runs=runs, error=error))
         else:

@@ -1,11 +1,20 @@
 /** The Share form of a job, deployment or flow: lists, adds and revokes shares. */
 
-import { useCallback, useEffect, useId, useState, type FormEvent, type JSX } from 'react';
+import {
+  useCallback,
+  useEffect,
+  useId,
+  useReducer,
+  useState,
+  type FormEvent,
+  type JSX
+} from 'react';
 import type * as Rest from '../../../generated/rest.js';
 import { Icon } from '../../../canvas/icons.js';
 import { reasonOf } from '../../../model/reason.js';
 import { groupsWith, withPermissions, type Share } from '../../../model/spaces.js';
 import type { Hub, Shareable } from '../../../lab/spaces.js';
+import { HiddenValues } from './HiddenValues.js';
 
 type Kind = Shareable['kind'];
 
@@ -53,6 +62,10 @@ export function ShareForm(props: Shareable): JSX.Element {
   const own = shares?.filter(
     share => share.name === name && (share.kind === 'report' ? 'job' : share.kind) === kind
   );
+  const unconfirmed = own?.filter(share => !share.is_confirmed) ?? [];
+  // moving or releasing a value changes the other list, which is then loaded again
+  const [moves, countMove] = useReducer((count: number) => count + 1, 0);
+  const [releases, countRelease] = useReducer((count: number) => count + 1, 0);
   const add = async (event: FormEvent): Promise<void> => {
     event.preventDefault();
     const [sharedAs, may] = level.split(' ');
@@ -82,6 +95,22 @@ export function ShareForm(props: Shareable): JSX.Element {
         ))}
       </ul>
       {own?.length === 0 ? <p>Not shared with anyone.</p> : null}
+      {unconfirmed.length > 0 ? (
+        <div className="vgd-share-secrets">
+          <p>
+            This was shared with {unconfirmed.map(share => share.to).join(', ')} before an upgrade.
+            Until you confirm, they see neither released values nor data that looks random, such as
+            IDs.
+          </p>
+          <button
+            type="button"
+            data-testid="share-confirm"
+            onClick={() => void change(null, [], unconfirmed)}
+          >
+            Confirm
+          </button>
+        </div>
+      ) : null}
       <form onSubmit={event => void add(event)}>
         <input
           value={to}
@@ -123,7 +152,22 @@ export function ShareForm(props: Shareable): JSX.Element {
         {levels.find(([value]) => value === level)?.[3]}
         {level.endsWith('look') ? '' : ' Their role must also allow this.'}
       </p>
-      {level === 'report look' ? null : <PlainSecrets {...props} isRead={level.endsWith('edit')} />}
+      {permissions.has(`${kind}s:change`) && !level.endsWith('edit') ? (
+        <HiddenValues
+          key={moves}
+          {...props}
+          isReport={level === 'report look' && !own?.some(share => share.kind === 'job')}
+          onChanged={countRelease}
+        />
+      ) : null}
+      {level === 'report look' ? null : (
+        <PlainSecrets
+          {...props}
+          releases={releases}
+          isRead={level.endsWith('edit')}
+          onMoved={countMove}
+        />
+      )}
       {refused ? (
         <p className="vgd-side-reason" role="alert" data-testid="share-refused">
           {refused}
@@ -134,8 +178,14 @@ export function ShareForm(props: Shareable): JSX.Element {
 }
 
 /** Lists the item's secrets in plain text, and offers to move them to the secret store. */
-function PlainSecrets(props: Shareable & { readonly isRead: boolean }): JSX.Element {
-  const { hub, space, kind, name, permissions, isRead } = props;
+function PlainSecrets(
+  props: Shareable & {
+    readonly isRead: boolean;
+    readonly releases: number;
+    readonly onMoved: () => void;
+  }
+): JSX.Element {
+  const { hub, space, kind, name, permissions, isRead, releases, onMoved } = props;
   const [secrets, setSecrets] = useState<Rest.Responses['listPlainSecrets']['secrets']>([]);
   const [failure, setFailure] = useState('');
   const ask = useCallback(
@@ -151,7 +201,7 @@ function PlainSecrets(props: Shareable & { readonly isRead: boolean }): JSX.Elem
     },
     [hub, space, kind, name]
   );
-  useEffect(() => void ask('GET'), [ask]);
+  useEffect(() => void ask('GET'), [ask, releases]);
   const rows = secrets.map(each => `\n• ${each.place}: ${each.name}`).join('');
   const risk = isRead
     ? 'Recipients who can edit will read them'
@@ -160,7 +210,11 @@ function PlainSecrets(props: Shareable & { readonly isRead: boolean }): JSX.Elem
     <div className="vgd-share-secrets" role="alert" data-testid="share-secrets">
       {rows ? <p>{`This ${kind} has secrets in plain text. ${risk}:${rows}`}</p> : null}
       {secrets.some(each => each.is_movable) && permissions.has('secrets:change') ? (
-        <button type="button" data-testid="share-move" onClick={() => void ask('POST')}>
+        <button
+          type="button"
+          data-testid="share-move"
+          onClick={() => void ask('POST').then(onMoved)}
+        >
           Move to the secret store
         </button>
       ) : null}
@@ -184,19 +238,26 @@ interface Shares {
   /** Null before the server has answered. */
   readonly shares: readonly Share[] | null;
   readonly refused: string;
-  /** Adds a share and revokes others. Returns whether that succeeded. */
-  readonly change: (plan: object | null, withdrawn: readonly Share[]) => Promise<boolean>;
+  /** Adds a share, and revokes or confirms others. Returns whether that succeeded. */
+  readonly change: (
+    plan: object | null,
+    withdrawn: readonly Share[],
+    confirmed?: readonly Share[]
+  ) => Promise<boolean>;
 }
 
 function useShares(hub: Hub, space: string): Shares {
   const [shares, setShares] = useState<readonly Share[] | null>(null);
   const [refused, setRefused] = useState('');
   const change = useCallback<Shares['change']>(
-    async (plan, withdrawn) => {
+    async (plan, withdrawn, confirmed = []) => {
       const api = hub.home.inSpace(space);
       try {
         if (plan) await api.request('POST', ['shares'], plan);
         await Promise.all(withdrawn.map(({ id }) => api.request('DELETE', ['shares', id])));
+        await Promise.all(
+          confirmed.map(({ id }) => api.request('POST', ['shares', id, 'confirmation']))
+        );
         const answer = await api.request('GET', ['shares']);
         setShares((answer as Rest.Responses['listShares']).shares.map(withPermissions));
         setRefused('');

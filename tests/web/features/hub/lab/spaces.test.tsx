@@ -46,6 +46,7 @@ const ANSWERS: Record<string, unknown> = {
   '@plant GET plain-secrets': {
     secrets: [{ place: 'a notification', name: 'url', is_movable: true }]
   },
+  '@plant GET hidden-values': { values: [] },
   '@plant POST plain-secrets': { secrets: [] }
 };
 
