@@ -123,6 +123,7 @@ def _guarded(
                     if await forwarder.forward_to_leader(self, place, until_s):
                         return None
                     self.is_forwarded = False  # this server may be the next leader
+                    self.is_masked_elsewhere = False
 
         guarded = authenticated(authorized(PERMISSIONS[permission].action, RESOURCE)(checked))
         guarded.permission, guarded.share = permission, share
