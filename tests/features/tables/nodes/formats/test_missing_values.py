@@ -37,7 +37,7 @@ def test_a_workbook_reads_like_the_csv_file():
     assert_frame_equal(read_table(book.getvalue(), Options()).frame, read(BIRDS).frame)
 
 
-@pytest.mark.parametrize("number", ["1", "", "NULL", '"NA"'])
+@pytest.mark.parametrize("number", ["1", "", "NULL"])
 def test_text_keeps_a_marker_that_no_number_uses(number):
     reading = read(f"name,n\nAnn,2\nNA,{number}\nNone,3\n")
     assert (cells(reading.frame["name"]), reading.warnings) == (["Ann", "NA", "None"], [])
@@ -61,6 +61,12 @@ def test_na_among_codes_stays_with_one_warning_until_the_user_decides():
     assert (as_text.frame["region"][1], as_text.warnings) == ("NA", [])
     as_missing = read(REGIONS, na_values=("NA",))
     assert (cells(as_missing.frame.iloc[1]), as_missing.warnings) == ([None] * 3, [])
+
+
+def test_a_file_that_quotes_every_cell_is_ambiguous():
+    reading = read('"sex","n"\n"male","1"\n"NA","NA"\n')
+    assert cells(reading.frame["sex"]) == ["male", "NA"]
+    assert ['"NA" was kept as text in "sex"' in text for text in reading.warnings] == [True]
 
 
 def test_the_files_of_a_folder_are_judged_together(tmp_path):

@@ -34,6 +34,7 @@ def test_names_and_resemblances_give_no_warning(name, cells, values):
     [
         (["grilled", "grilled "], ["grilled", "grilled"], "was trimmed"),
         (["1", "N/A", "#N/A", "2"], [1, 2], "were read as empty"),
+        (["a", "'-", "-"], ["a", "-", "-"], "lost the apostrophe"),
         (["33", "+49"], [33, 49], "lost its plus sign"),
         (["1", "2", "3", "4a", "4b"], ["1", "2", "3", "4a", "4b"], "values such as"),
         (["038.10", "038.1"], ["038.10", "038.1"], "leading zero"),

@@ -436,7 +436,9 @@ def _unguard(escaped: Any, rule: Rule) -> Any:
         return escaped
     texts = pc.replace_substring_regex(escaped, *UNGUARD)
     rule.steps.append(UNGUARD)
-    if len(pc.unique(texts)) < len(pc.unique(escaped)):
+    # Earlier releases escaped a lone sign, so appends leave both spellings of it in one file.
+    is_longer = pc.greater(pc.binary_length(texts), 1)
+    if len(pc.unique(texts.filter(is_longer))) < len(pc.unique(escaped.filter(is_longer))):
         rule.caveat = (
             "had cells such as '-a and -a, which became equal, because an apostrophe before =, +, "
             "- or @ only escapes a formula. To keep one, double it in the file"

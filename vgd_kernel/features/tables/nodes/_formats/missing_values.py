@@ -62,28 +62,40 @@ def empty_text_markers(
         return
     unquoted = [_hide_quoted_markers(*part, options, scratch, read) for part in parts]
     markers = _markers_among_values(unquoted)
+    # A file that quotes them even among its numbers has no way to tell text from a missing value.
+    always_quoted = set(_markers_among_values(readings)) - set(markers)
 
-    emptied, ambiguous = dict[str, set[str]](), []
+    emptied, ambiguous = dict[str, set[str]](), dict[str, set[str]]()
     for name in _text_columns(readings, options):
-        pairs = [pair for pair in zip(readings, unquoted, strict=True) if name in pair[0].frame]
-        cells = pd.concat([twin.frame[name].astype("string") for _, twin in pairs]).dropna()
-        present = set(cells[cells.isin(markers)].unique())
+        cells = _distinct_cells(unquoted, name)
+        present = set(cells[cells.isin(markers)])
         column_markers = list(markers)
         if "NA" in markers and _are_short_codes(cells[~cells.isin(markers)]):
             column_markers.remove("NA")
-            if "NA" in present:
-                ambiguous.append(name)
-        for reading, twin in pairs:
-            reading.rules[name].blanks = column_markers
-            reading.frame.loc[twin.frame[name].isin(column_markers), name] = None
-        if used := present.intersection(column_markers):
-            emptied[name] = used
+        emptied[name] = present.intersection(column_markers)
+        ambiguous[name] = present - emptied[name]
+        if always_quoted:
+            ambiguous[name] |= always_quoted.intersection(_distinct_cells(readings, name))
+        for reading, twin in zip(readings, unquoted, strict=True):
+            if name in reading.frame:
+                reading.rules[name].blanks = column_markers
+                reading.frame.loc[twin.frame[name].isin(column_markers), name] = None
+    _report(readings[0], emptied, ambiguous)
 
-    if emptied:
-        readings[0].notes.append(marker_note(sorted(set().union(*emptied.values())), list(emptied)))
-    if ambiguous:
-        readings[0].warnings.append(
-            f'"NA" was kept as text in {listed(ambiguous)}, where it could be a code or a missing '
+
+def _distinct_cells(readings: Sequence[Reading], name: str) -> pd.Series[Any]:
+    columns = [reading.frame[name] for reading in readings if name in reading.frame]
+    return pd.concat(column.dropna().drop_duplicates().astype("string") for column in columns)
+
+
+def _report(reading: Reading, emptied: dict[str, set[str]], ambiguous: dict[str, set[str]]) -> None:
+    """Add a note about the markers that were emptied, by column, and a warning about the rest."""
+    if names := [name for name in emptied if emptied[name]]:
+        reading.notes.append(marker_note(sorted(set().union(*emptied.values())), names))
+    if names := [name for name in ambiguous if ambiguous[name]]:
+        markers = listed(sorted(set().union(*ambiguous.values())))
+        reading.warnings.append(
+            f"{markers} was kept as text in {listed(names)}, where it could be data or a missing "
             'value. Add it to "Missing value markers" (na_values), or set the column type to text.'
         )
 
@@ -102,8 +114,7 @@ def _text_columns(readings: Sequence[Reading], options: Options) -> list[str]:
 
 def _are_short_codes(cells: pd.Series[Any]) -> bool:
     """Return whether all cells are like US, EMEA or B6, beside which NA may be a code too."""
-    codes = cells.drop_duplicates()
-    return bool(codes.str.fullmatch("[A-Z0-9]{1,5}").all() and codes.str.isalpha().any())
+    return bool(cells.str.fullmatch("[A-Z0-9]{1,5}").all() and cells.str.isalpha().any())
 
 
 def _hide_quoted_markers(
