@@ -152,7 +152,9 @@ class RunFolder:
     def hold(self) -> None:
         """Keep track of the folders until `close`, so that a run survives ``mv`` in a shell."""
         self._is_held = True
-        for place in (self.path, *self.former) if HAS_PROCFS else ():
+        if not HAS_PROCFS:
+            return
+        for place in (self.path, *self.former):
             with contextlib.suppress(OSError):
                 self._descriptors[place] = os.open(place, posix.O_PATH | posix.O_DIRECTORY)
 
@@ -378,8 +380,10 @@ class RunFolder:
             return name
         if name in sys.path:  # `importlib.metadata` tries to open each entry as an archive
             return os.path.join(self._outside, name)
-        appends = "a" in mode or ("r" in mode and "+" in mode)
-        path = self.locate(name, "append" if appends else "read" if "r" in mode else "write")
+        if "a" in mode or ("r" in mode and "+" in mode):
+            path = self.locate(name, "append")
+        else:
+            path = self.locate(name, "read" if "r" in mode else "write")
         here = thread_directory.directory()
         has_moved = here != self._home and thread_directory.is_supported()
         return name if has_moved or path == os.path.join(here, name) else path

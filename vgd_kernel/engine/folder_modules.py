@@ -83,14 +83,16 @@ class Aliases:
     def __enter__(self) -> None:
         with _aliases_lock:
             self._depth += 1
-            for name in self._names if self._depth == 1 else ():
-                self._insert(name)
+            if self._depth == 1:
+                for name in self._names:
+                    self._insert(name)
 
     def __exit__(self, *_: object) -> None:
         with _aliases_lock:
             self._depth -= 1
-            for name in () if self._depth else self._names:
-                self._remove(name)
+            if not self._depth:
+                for name in self._names:
+                    self._remove(name)
 
 
 class _RunSys(ModuleType):

@@ -11,7 +11,7 @@ import os
 import re
 import socket
 import threading
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator
 from functools import partial
 from importlib.util import find_spec
 from itertools import starmap
@@ -22,6 +22,7 @@ from vgd_kernel.engine.folder import RunFolder, exists, outside
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.model.node import Node
 from vgd_kernel.model.python.environment import Installation
 from vgd_kernel.model.runtime.folders import Input
 from vgd_kernel.model.telemetry.faults import Fault
@@ -80,34 +81,17 @@ class FolderUse:
             folder.warn(absence)
             return
         if not folder.is_enterable:
-            for id in (id for id, config in configs.items() if config.runs_file_code()):
-                folder.warn(
-                    f'Node "{plan.nodes[id].label}" cannot use {folder.path} as its working '
-                    "directory because this system has no per-thread working directory. open() "
-                    "and pandas find the flow's files, but os.path, subprocesses and native "
-                    f"libraries resolve relative paths from {Path.cwd()}. Use absolute paths with "
-                    "those, or run the node in a process."
-                )
+            _warn_of_working_directory(folder, plan)
         elif str(folder.path) != thread_directory.directory():
-            for node in (plan.nodes[id] for id in configs if configs[id].uses_folder()):
-                match = _SHARED_POOL.search(" ".join(map(str, _settings(node.entry))))
-                if match and getattr(node.config, "run_in", "") != "process":
-                    folder.warn(
-                        f'Node "{node.label}" uses {match[0]}, whose workers stay in the folder '
-                        "where they were first used. Relative paths in it may find another "
-                        "folder's files, also outside this flow. Run the node in a process."
-                    )
-        coded = (config for config in configs.values() if config.uses_folder())
-        for needed in (each for config in coded for each in config.input_files()):
-            if needed.is_module:
-                folder.warn_if_shadowed(needed.name)
+            _warn_of_shared_pools(folder, plan)
+        for name in _needed_modules(config for config in configs.values() if config.uses_folder()):
+            folder.warn_if_shadowed(name)
         if folder.former:
             _locate_outputs(folder, plan)
         if folder.checks_inputs or folder.former:
             self._problems = tuple(self._check_inputs(folder, plan, with_modules=own is None))
         if own is None and folder.deployed_s and folder.modules is not None:
-            needs = (needed for config in configs.values() for needed in config.input_files())
-            for name in dict.fromkeys(needed.name for needed in needs if needed.is_module):
+            for name in dict.fromkeys(_needed_modules(configs.values())):
                 ages = starmap(folder.check_age, folder.modules.versions(name).items())
                 self._problems += tuple(filter(None, ages))
 
@@ -122,7 +106,9 @@ class FolderUse:
         self, folder: RunFolder, plan: Plan, *, with_modules: bool
     ) -> Iterator[Problem]:
         for id, node in plan.nodes.items():
-            for needed in dict.fromkeys(node.config.input_files()) if node.config else ():
+            if not node.config:
+                continue
+            for needed in dict.fromkeys(node.config.input_files()):
                 if needed.is_module and not with_modules:
                     continue
                 folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
@@ -170,6 +156,41 @@ class FolderUse:
         if self._holds_patches:
             self._holds_patches = False
             patches.runs.release()
+
+
+def _needed_modules(configs: Iterable[Node]) -> Iterator[str]:
+    """Yield the names of the modules among the input files of some nodes."""
+    for config in configs:
+        for needed in config.input_files():
+            if needed.is_module:
+                yield needed.name
+
+
+def _warn_of_working_directory(folder: RunFolder, plan: Plan) -> None:
+    """Warn of each node whose code would need the folder as its working directory."""
+    for node in plan.nodes.values():
+        if node.config is not None and node.config.runs_file_code():
+            folder.warn(
+                f'Node "{node.label}" cannot use {folder.path} as its working '
+                "directory because this system has no per-thread working directory. open() "
+                "and pandas find the flow's files, but os.path, subprocesses and native "
+                f"libraries resolve relative paths from {Path.cwd()}. Use absolute paths with "
+                "those, or run the node in a process."
+            )
+
+
+def _warn_of_shared_pools(folder: RunFolder, plan: Plan) -> None:
+    """Warn of each node that leaves relative paths to workers of the whole process."""
+    for node in plan.nodes.values():
+        if node.config is None or not node.config.uses_folder():
+            continue
+        match = _SHARED_POOL.search(" ".join(map(str, _settings(node.entry))))
+        if match and getattr(node.config, "run_in", "") != "process":
+            folder.warn(
+                f'Node "{node.label}" uses {match[0]}, whose workers stay in the folder '
+                "where they were first used. Relative paths in it may find another "
+                "folder's files, also outside this flow. Run the node in a process."
+            )
 
 
 def _locate_outputs(folder: RunFolder, plan: Plan) -> None:

@@ -116,11 +116,12 @@ class SharedModules:
         replaced_modules.update(stale)
         for name in stale:
             sys.modules.pop(name, None)
-        for name in sorted(_held_by_user().intersection(stale)) if stale else ():
-            warn(
-                f"After the edit of {edited[0].name}, the flow imports the module {name} again, "
-                f"but your own code still has the old one. Rerun your imports of {name}."
-            )
+        if stale:
+            for name in sorted(_held_by_user().intersection(stale)):
+                warn(
+                    f"After the edit of {edited[0].name}, the flow imports the module {name} "
+                    f"again, but your own code still has the old one. Rerun your imports of {name}."
+                )
         self._seen, self._count = {}, 0
         self.note_imports()
 

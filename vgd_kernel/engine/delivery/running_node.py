@@ -136,10 +136,11 @@ class RunningNode:
 
     def _rewire(self, before: Nodes, plan: NodePlan | None, nodes: Nodes) -> None:
         for index, port in enumerate(self.ports):
-            for id in self.plan.wires[index] if index < len(self.plan.wires) else ():
-                if id in before:
-                    before[id].extra += port.sent_since_wired
-                    before[id].from_former_wires += port.sent_since_wired
+            if index < len(self.plan.wires):
+                for id in self.plan.wires[index]:
+                    if id in before:
+                        before[id].extra += port.sent_since_wired
+                        before[id].from_former_wires += port.sent_since_wired
             port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:

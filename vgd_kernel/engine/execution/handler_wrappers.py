@@ -137,6 +137,79 @@ def asynchronous(
     return begin
 
 
+class _PipelineState:
+    """The state that the batches of one pipelined node share."""
+
+    def __init__(
+        self,
+        node: RunningNode,
+        pipeline: Pipeline,
+        components: RunComponents,
+        done: Callable[[Message], None] | None,
+    ) -> None:
+        self.node, self.pipeline, self.components, self.done = node, pipeline, components, done
+        self.keys: dict[int, int] = {}  # of the messages in custody, by their identity
+        self.samples = node.measured()
+        self.samples.waits = True
+        self.load = components.limits.of(node.plan.container)
+        self.filling: _Batch | None = None
+
+
+class _Batch:
+    """The messages of one loop iteration, and a task that lives until they finish."""
+
+    __slots__ = ("_state", "began_s", "emptied", "open", "task")
+
+    def __init__(self, state: _PipelineState) -> None:
+        self._state = state
+        self.open = 0
+        self.began_s = perf_counter()
+        self.emptied: asyncio.Future[None] | None = None
+
+    def last(self) -> None:
+        """Keep the run busy until all its messages have ended."""
+        self.task = self._state.components.activity.spawn(self._last(), owner=self._state.node)
+        if self.task is not None:
+            self.task.add_done_callback(self._drop)
+
+    async def _last(self) -> None:
+        self._state.filling = None
+        if self.open:
+            self._state.pipeline.flush()
+            self.emptied = asyncio.get_running_loop().create_future()
+            await self.emptied
+
+    def _drop(self, task: object) -> None:
+        """Release the unfinished messages when the node stops."""
+        for _ in range(self.open):
+            self._state.load.end()
+        self.open = 0
+
+    def resume(self, msg: Message) -> None:
+        handling.set((self._state.node, msg))
+
+    def finish(self, msg: Message, outcome: Any) -> None:
+        if not self.open:
+            return
+        state = self._state
+        node, reports = state.node, state.components.reports
+        if state.keys and (key := state.keys.pop(id(msg), None)) is not None:
+            state.components.custody.drop(key)
+        if isinstance(outcome, Exception):
+            reports.error(node, outcome, msg)
+        elif state.done is not None:
+            state.done(msg)
+        elif reports.completed is not None:
+            reports.completed(node, msg, None)
+        state.samples.times.add(perf_counter() - self.began_s)
+        if reports.tracer is not None:
+            reports.tracer.finish(node, msg)
+        self.open -= 1
+        state.load.end()
+        if not self.open and self.emptied is not None and not self.emptied.done():
+            self.emptied.set_result(None)
+
+
 def pipelined(
     node: RunningNode,
     pipeline: Pipeline,
@@ -145,80 +218,24 @@ def pipelined(
 ) -> Target:
     """Return a target like that of `asynchronous`, but with one task per batch of messages."""
     activity, reports, custody = components.activity, components.reports, components.custody
-    keys: dict[int, int] = {}  # of the messages in custody, by their identity
-    samples, load = node.measured(), components.limits.of(node.plan.container)
-    samples.waits = True
-    filling: Batch | None = None
-
-    class Batch:
-        """The messages of one loop iteration, and a task that lives until they finish."""
-
-        __slots__ = ("began_s", "emptied", "open", "task")
-
-        def __init__(self) -> None:
-            self.open = 0
-            self.began_s = perf_counter()
-            self.emptied: asyncio.Future[None] | None = None
-
-        def last(self) -> None:
-            """Keep the run busy until all its messages have ended."""
-            self.task = activity.spawn(self._last(), owner=node)
-            if self.task is not None:
-                self.task.add_done_callback(self._drop)
-
-        async def _last(self) -> None:
-            nonlocal filling
-            filling = None
-            if self.open:
-                pipeline.flush()
-                self.emptied = asyncio.get_running_loop().create_future()
-                await self.emptied
-
-        def _drop(self, task: object) -> None:
-            """Release the unfinished messages when the node stops."""
-            for _ in range(self.open):
-                load.end()
-            self.open = 0
-
-        def resume(self, msg: Message) -> None:
-            handling.set((node, msg))
-
-        def finish(self, msg: Message, outcome: Any) -> None:
-            if not self.open:
-                return
-            if keys and (key := keys.pop(id(msg), None)) is not None:
-                custody.drop(key)
-            if isinstance(outcome, Exception):
-                reports.error(node, outcome, msg)
-            elif done is not None:
-                done(msg)
-            elif reports.completed is not None:
-                reports.completed(node, msg, None)
-            samples.times.add(perf_counter() - self.began_s)
-            if reports.tracer is not None:
-                reports.tracer.finish(node, msg)
-            self.open -= 1
-            load.end()
-            if not self.open and self.emptied is not None and not self.emptied.done():
-                self.emptied.set_result(None)
+    state = _PipelineState(node, pipeline, components, done)
+    keys, load = state.keys, state.load
 
     def begin(msg: Message) -> None:
-        nonlocal filling
         if activity.closed or not load.begin():
             return
         if custody.is_on and id(msg) not in keys:
             keys[id(msg)] = custody.take(node.id, msg)
-        if (batch := filling) is None:
-            batch = Batch()
+        if (batch := state.filling) is None:
+            batch = _Batch(state)
             batch.open = 1
             pipeline.submit(msg, batch)
             pipeline.flush()
-            if (
-                not components.queue.behind()
-            ):  # a quick answer saves the task, and turns of the loop
+            if not components.queue.behind():
+                # A quick answer saves the task, and turns of the loop.
                 copy_context().run(pipeline.expect)
             if batch.open:
-                filling = batch
+                state.filling = batch
                 batch.last()
         else:
             activity.renew(batch.task)

@@ -370,7 +370,7 @@ class Hosts:
             node.ports[port].add(count)
         elif port < len(node.sent_before):  # it is being restarted
             node.sent_before = tuple(
-                n + count * (i == port) for i, n in enumerate(node.sent_before)
+                n + count if i == port else n for i, n in enumerate(node.sent_before)
             )
         if last is None or port >= min(len(node.ports), len(node.plan.wires)):
             return

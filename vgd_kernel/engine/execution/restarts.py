@@ -49,8 +49,9 @@ def _list_restored_state(components: RunComponents, nodes: Collection[NodePlan])
         for tab, own in names.items()
         if own and tab not in untouched
     ]
-    for line in [*lines, _REPAIR] if lines else ():
-        components.reports.log(None, "info", line)
+    if lines:
+        for line in [*lines, _REPAIR]:
+            components.reports.log(None, "info", line)
 
 
 def resume_loops(components: RunComponents, islands: Islands) -> list[RunningNode]:

@@ -138,11 +138,11 @@ def _nodes_to_stop(plan: Plan, changes: Differences, left_out: Iterable[str]) ->
     if changes.everything:
         return set(plan.nodes)
     restarted = (changes.containers | changes.nodes) & plan.flow.containers.keys()
-    around = {
-        id
-        for id in (plan.flow.containers if restarted else ())
-        if not restarted.isdisjoint(_enclosing(plan, id))
-    }
+    around: set[str] = set()
+    if restarted:
+        around = {
+            id for id in plan.flow.containers if not restarted.isdisjoint(_enclosing(plan, id))
+        }
     stopped = {id for id in (*changes.nodes, *left_out) if id in plan.nodes}
     if around:
         stopped |= {id for id, node in plan.nodes.items() if node.container in around}

@@ -473,8 +473,9 @@ class Starter:
         for target in targets:
             self._owners.pop(id(target), None)
         self._scheduler.discard(targets)
-        for node in nodes if custody.is_on else ():
-            node.inbox.bind(custody.parking(node.id))
+        if custody.is_on:
+            for node in nodes:
+                node.inbox.bind(custody.parking(node.id))
         self._components.timers.cancel_of({node.fire for node in nodes if node.fire})
 
     def fail(self, target: Target, item: Any, error: BaseException) -> None:

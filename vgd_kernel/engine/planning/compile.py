@@ -344,11 +344,13 @@ def _wires(
     """Return the wires to running nodes, for each port that the type or the entry has."""
     count = 1 if config is None else config.spec.count_outputs(entry)
     wires: Any = entry.get("wires")
+    if wires.__class__ is not list:
+        return ((),) * count
     ports: list[tuple[str, ...]] = [
         tuple([t for t in targets if t.__class__ is str and t in running])
         if targets.__class__ is list
         else ()
-        for targets in (wires if wires.__class__ is list else ())
+        for targets in wires
     ]
     while len(ports) > count and not _leads_anywhere(wires[len(ports) - 1]):
         ports.pop()

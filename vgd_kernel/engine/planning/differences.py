@@ -113,12 +113,7 @@ def differences(
 
     ``references`` must index the old document, and is updated to the new one.
     """
-    other = other_entries(old, new)
-    touched = [id for id in other if id in new and new[id] is not old[id] and new[id] != old[id]]
-    removed: set[str] = {id for id in other if id not in new}
-    added: set[str] = set()
-    if removed or len(old) != len(new):
-        added.update(new.keys() - old.keys())
+    removed, added, touched = _compare(old, new)
     references.move(new, touched, removed)
     tabs = {id for id in (*removed, *added, *touched) if _is_tab(new.get(id) or old[id])}
     containers = {id for id in tabs if id not in old or id not in new or _restarts(old, new, id)}
@@ -136,6 +131,17 @@ def differences(
     edited = None if removed or added else tuple(touched)
     closing = {} if whole else {id: number for number, id in enumerate(order)}
     return Differences(whole, frozenset(containers), frozenset(stopped), edited, closing)
+
+
+def _compare(old: Entries, new: Entries) -> tuple[set[str], set[str], list[str]]:
+    """Return the IDs of the removed entries, the added ones and those that differ."""
+    other = other_entries(old, new)
+    touched = [id for id in other if id in new and new[id] is not old[id] and new[id] != old[id]]
+    removed: set[str] = {id for id in other if id not in new}
+    added: set[str] = set()
+    if removed or len(old) != len(new):
+        added.update(new.keys() - old.keys())
+    return removed, added, touched
 
 
 def _is_tab(entry: Mapping[str, Any]) -> bool:
@@ -221,7 +227,9 @@ class _Changes:
         groups = [id for id in self.changed if self._new[id]["type"] == "group"]
         while groups:
             members = self._new[groups.pop()].get("nodes")
-            for id in map(str, members) if isinstance(members, list) else ():
+            if not isinstance(members, list):
+                continue
+            for id in map(str, members):
                 if id in self._new and id in old and id not in self.changed:
                     self.changed.add(id)
                     if self._new[id]["type"] == "group":

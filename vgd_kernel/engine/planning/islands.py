@@ -23,6 +23,7 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.js.fast_path import (
     Analysis,
+    Difference,
     may_keep_objects,
     restart_losses,
     sets_nested_property,
@@ -112,10 +113,12 @@ class Islands:
 
     def function_engines(self, plan: Plan) -> dict[str, TabEngine]:
         """Return the engine of each function node on an island, by ID."""
+        if not self.reasons:
+            return {}
         python = TabEngine("python", "Node-RED's runtime runs its tab, but cannot run this node.")
         return {
             id: TabEngine("node-red", self.reasons[tab]) if id in self.hosted else python
-            for id, node in (plan.nodes.items() if self.reasons else ())
+            for id, node in plan.nodes.items()
             if node.builtin_type == "function" and (tab := _tab(plan, node)) in self.reasons
         }
 
@@ -143,9 +146,11 @@ def choose_engines(
             del inexact[id]  # no engine can run it
 
     def losses(emulated: Container[str]) -> list[Problem]:
+        if not guarantees.keeps_state:
+            return []
         return [
             _warning(node, *loss)
-            for id, node in (plan.nodes.items() if guarantees.keeps_state else ())
+            for id, node in plan.nodes.items()
             for loss in restart_losses(node.entry, is_emulated=id in emulated)
         ]
 
@@ -163,17 +168,36 @@ def choose_engines(
     islands = find_islands(plan, guarantees, reason)
     if earlier := guarantees.in_node_red - islands.hosted:
         why = "It stays there to keep its state, until a Full deploy finds only plain data in it."
-        islands = find_islands(plan, guarantees, lambda e: reason(e) or why * (e["id"] in earlier))
+
+        def reason_to_stay(entry: Entry) -> str:
+            return reason(entry) or (why if entry["id"] in earlier else "")
+
+        islands = find_islands(plan, guarantees, reason_to_stay)
+
     warnings = losses(inexact.keys() - islands.hosted)
+    emulated = {id: each for id, each in inexact.items() if id not in islands.hosted}
+    warnings += _emulation_warnings(plan, guarantees, emulated, obstacle)
+    sharing = sharing_nodes(entries, inexact) - islands.hosted
+    return _with_sharing(plan, replace(islands, warnings=tuple(warnings)), sharing)
+
+
+def _emulation_warnings(
+    plan: Plan, guarantees: Guarantees, emulated: Mapping[str, Difference], obstacle: str
+) -> Iterator[Problem]:
+    """Yield warnings for the nodes that stay in Python although they behave differently there."""
     advice = obstacle or "Node-RED's runtime cannot run graph steps, or use the replicated store."
-    for id, (cause, effect, _) in inexact.items():
+    for id, (cause, effect, _) in emulated.items():
         is_function = plan.nodes[id].builtin_type == "function"
-        if id not in islands.hosted and (obstacle or is_function):
+        if obstacle or is_function:
             text = f"{'The code' if is_function else 'It'} {cause}. Unlike in Node-RED, {effect}"
             if guarantees.is_confined and _CREATES_INSTANCE.search(str(plan.nodes[id].entry)):
                 text += ". Other functions get its Maps, Sets and other instances as plain objects"
-            warnings.append(_warning(plan.nodes[id], text, advice))
-    sharing = sharing_nodes(entries, inexact) - islands.hosted
+            yield _warning(plan.nodes[id], text, advice)
+
+
+def _with_sharing(plan: Plan, islands: Islands, sharing: set[str]) -> Islands:
+    """Add the nodes in Python whose messages may have shared objects, and their warnings."""
+    warnings = list(islands.warnings)
     others = [
         n for id, n in plan.nodes.items() if id in sharing and _tab(plan, n) in islands.reasons
     ]
@@ -380,15 +404,7 @@ def find_islands(
     if guarantees.is_confined:
         note = "Its other nodes run in Python, where the sandbox guards them."
         return Islands({id: f"{why} {note}" for id, why in reasons.items()}, frozenset(guests))
-    steps = {
-        node.entry.get("step")
-        for node in plan.nodes.values()
-        if node.config is not None and "step output" in node.config.spec.roles
-    }
-    able = {id: n for id, n in plan.nodes.items() if id not in steps and _can_move(n, guarantees)}
-    starters = {id: n for id, n in plan.nodes.items() if n.type == "inject" and n.entry.get("once")}
-    if len(starters) > 1 and not (guarantees.has_virtual_time or guarantees.is_deployed):
-        able |= starters  # their delays must count from the same moment, and Node.js starts later
+    able = _movable_nodes(plan, guarantees)
     for node in able.values():
         if demand is not None and (why := demand(node.entry)):
             for user in _users(plan, node):
@@ -404,6 +420,20 @@ def find_islands(
         id for id, node in able.items() if any(_tab(plan, n) in reasons for n in _users(plan, node))
     }
     return Islands(reasons, frozenset(guests.keys() | moved - _behind_python(plan, moved, guests)))
+
+
+def _movable_nodes(plan: Plan, guarantees: Guarantees) -> dict[str, NodePlan]:
+    """Return the nodes that can move to Node-RED's runtime with their tab, by ID."""
+    steps = {
+        node.entry.get("step")
+        for node in plan.nodes.values()
+        if node.config is not None and "step output" in node.config.spec.roles
+    }
+    able = {id: n for id, n in plan.nodes.items() if id not in steps and _can_move(n, guarantees)}
+    starters = {id: n for id, n in plan.nodes.items() if n.type == "inject" and n.entry.get("once")}
+    if len(starters) > 1 and not (guarantees.has_virtual_time or guarantees.is_deployed):
+        able |= starters  # their delays must count from the same moment, and Node.js starts later
+    return able
 
 
 def _can_move(node: NodePlan, guarantees: Guarantees) -> bool:
@@ -439,14 +469,18 @@ def _spread(plan: Plan, nodes: Mapping[str, NodePlan], reasons: dict[str, str]) 
     has_callers = any(calls_by_name(node.entry) for node in nodes.values())
     sharers: dict[tuple[str, str], dict[str, None]] = defaultdict(dict)
     for node in nodes.values():
-        for shared in () if _is_config(node) else _shared(plan, node, has_callers=has_callers):
+        if _is_config(node):
+            continue
+        for shared in _shared(plan, node, has_callers=has_callers):
             sharers[shared][_tab(plan, node)] = None
     islands = list(reasons)
     for island in islands:
         around = plan.flow.containers.get(island)
         label = (around.entry.get("label") if around else "") or island
         for (_, what), tabs in sharers.items():
-            for tab in [tab for tab in tabs if tab not in reasons] if island in tabs else ():
+            if island not in tabs:
+                continue
+            for tab in [tab for tab in tabs if tab not in reasons]:
                 reasons[tab] = f'It shares {what} with the tab "{label}", which runs in Node-RED.'
                 islands.append(tab)
 

@@ -242,7 +242,9 @@ class MissingModules:
         path = [*map(str, folders), *filter(None, (own.packages, own.modules) if own else ())]
         for node, source in code.items():
             is_checked = "import" in source and node.plan.entry.get("run_in") != "dask"
-            for module in certain_imports(source) if is_checked and not any(node.sent) else ():
+            if not is_checked or any(node.sent):
+                continue
+            for module in certain_imports(source):
                 if any(_has(folder, module) for folder in path):
                     if not own or module not in own.names:
                         break  # the flow's own module may extend the import path

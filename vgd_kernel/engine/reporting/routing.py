@@ -70,8 +70,8 @@ class Routing:
             elif listens_to == "receipt":
                 for id in self.receipts.add(node):
                     self.completes.setdefault(id, [])
-            elif listens_to == "complete":
-                for id in scope if isinstance(scope, (list, tuple)) else ():
+            elif listens_to == "complete" and isinstance(scope, (list, tuple)):
+                for id in scope:
                     if _completes_beside(nodes.get(id), node):
                         self.completes.setdefault(id, []).append(node)
         for listeners in self._catches.values():

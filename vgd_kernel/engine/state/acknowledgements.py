@@ -389,10 +389,10 @@ class Custody:
         """Return a fault if messages were lost recently."""
         if not self.lost or self._clock.now() - self._lost_s > LOSS_SHOWN_S:
             return []
-        texts = (
-            f"{number:,} {'failed ' * (cause == _NO_ROOM)}messages were lost: {cause}"
-            for cause, number in self._losses.items()
-        )
+        texts = []
+        for cause, number in self._losses.items():
+            what = "failed messages" if cause == _NO_ROOM else "messages"
+            texts.append(f"{number:,} {what} were lost: {cause}")
         return [Fault("", "", "", "interrupted", " ".join(texts))]
 
     # restarts

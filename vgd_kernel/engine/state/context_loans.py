@@ -183,7 +183,8 @@ def export_values(contexts: Contexts, owners: Container[str]) -> Iterator[Any]:
                 if (value := store.exact(scope, key)) is not copy:
                     is_lost = has_live_object(value, set())
                     store.put(scope, key, UNDEFINED if is_lost else value)
-                    yield from [key] * is_lost
+                    if is_lost:
+                        yield key
 
 
 def altered_keys(contexts: Contexts, *, to_python: bool) -> set[tuple[str, ScopeId, Any]]:

@@ -105,6 +105,13 @@ def release_stale_locks(
     for id in filters.keys() & starters:
         filters[id].clear()
         yield id, "The restart ended what its messages start, so the next message passes."
+    yield from _release_in_stores(flow, stores, restarted)
+
+
+def _release_in_stores(
+    flow: "_Flow", stores: Sequence[NamedStore], restarted: Iterable[str]
+) -> Iterator[tuple[str, str]]:
+    """Reset the context values that are only locks; warn of them and of those that may be."""
     results = {id: flow.locks_and_suspects(id) for id in restarted}
     takes = [lock.take for locks, _ in results.values() for lock in locks]
     known: list[Lock] = []
@@ -295,22 +302,39 @@ class _Flow:
             return locks, suspects
         upstream = reachable(self._senders[id], self._senders.__getitem__)
         downstream = reachable(self._receivers[id], self._receivers.__getitem__)
-        tested = {place for each in upstream for place in self._codes[each].reads}
-        earlier = [write for each in upstream for write in self._codes[each].writes]
-        later = [write for each in downstream for write in self._codes[each].writes]
-        wired = reachable([id, *upstream], self._receivers.__getitem__)
-        beside = [w for each in wired if each != id for w in self._codes[each].writes]
-        others = self._codes.keys() - {id, *downstream}
-        markers = [w for each in others for w in self._codes[each].writes if _may_mark(w)]
         for wait in start.waits:
             locks += (lock for lock in _local_locks(start, wait) if lock.take.place in _tests(wait))
-            before = [write for write in start.writes if wait not in write.after]
-            undone = {w.place for w in start.writes if wait in w.after and not wait.is_endless}
-            suspects += _related(before, _tests(wait) | undone)
-            suspects += _related(code.writes, _tests(wait))
+            suspects += self._start_suspects(id, wait)
         for wait in code.waits:
             locks += _local_locks(code, wait)
             locks += self._shared_locks(id, wait, upstream)
+        if code.waits:
+            suspects += self._message_suspects(id, upstream, downstream)
+            suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
+        reset = {write.place for write in start.writes if not write.branches and not write.after}
+        locks = [each for lock in locks for each in self._with_free_value(lock)]
+        return locks, [write for write in suspects if write.place not in reset]
+
+    def _start_suspects(self, id: str, wait: Wait) -> list[Write]:
+        """Return the writes that may take a lock for a wait in a node's On Start code."""
+        code, start = self._codes[id], self._starts[id]
+        before = [write for write in start.writes if wait not in write.after]
+        undone = {w.place for w in start.writes if wait in w.after and not wait.is_endless}
+        return _related(before, _tests(wait) | undone) + _related(code.writes, _tests(wait))
+
+    def _message_suspects(
+        self, id: str, upstream: Sequence[str], downstream: Sequence[str]
+    ) -> list[Write]:
+        """Return the writes that may take a lock for the waits that a node's messages start."""
+        code = self._codes[id]
+        tested = {place for each in upstream for place in self._codes[each].reads}
+        earlier, later = self._writes_by(upstream), self._writes_by(downstream)
+        wired = reachable([id, *upstream], self._receivers.__getitem__)
+        beside = self._writes_by(each for each in wired if each != id)
+        others = self._codes.keys() - {id, *downstream}
+        markers = [write for write in self._writes_by(others) if _may_mark(write)]
+        suspects: list[Write] = []
+        for wait in code.waits:
             before = [write for write in (*earlier, *code.writes) if wait not in write.after]
             own = [write for write in code.writes if wait in write.after]
             guards = _tests(wait) | tested
@@ -319,11 +343,10 @@ class _Flow:
             suspects += _related(before + markers, {write.place for write in own + later})
             suspects += _related(before + beside if wait.is_endless else before, guards)
             suspects += _related(own + [w for w in later if w.value.constant], _tests(wait))
-        if code.waits:
-            suspects += self._writes_through_messages([id, *upstream], [id, *downstream])
-        reset = {write.place for write in start.writes if not write.branches and not write.after}
-        locks = [each for lock in locks for each in self._with_free_value(lock)]
-        return locks, [write for write in suspects if write.place not in reset]
+        return suspects
+
+    def _writes_by(self, ids: Iterable[str]) -> list[Write]:
+        return [write for id in ids for write in self._codes[id].writes]
 
     def _with_free_value(self, lock: Lock) -> list[Lock]:
         """Complete a lock inside an object; return none if its free value is ambiguous.
@@ -396,7 +419,9 @@ class _Flow:
                     self.held.update(lock.take.place for lock in _released(take, releases))
                 elif taker != id and take.value.constant is True:
                     yield from () if _tests(wait) else [Lock(take, True)]
-        for gate in self._senders[id] if wait.is_endless and not wait.branches else ():
+        if not wait.is_endless or wait.branches:
+            return
+        for gate in self._senders[id]:
             siblings = (to for port in self._nodes[gate].wires if id in port for to in port)
             for each in self._codes.keys() & {*siblings, *self._certain_receivers(id)}:
                 flags = _related(self._codes[each].writes, self._codes[gate].reads)
