@@ -52,9 +52,11 @@ class Change:
 
     def inverse(self) -> Change:
         """Return the change that undoes this one."""
-        kind: Literal["add", "remove", "update"] = (
-            "remove" if self.kind == "add" else "add" if self.kind == "remove" else "update"
-        )
+        kind = self.kind
+        if kind == "add":
+            kind = "remove"
+        elif kind == "remove":
+            kind = "add"
         return Change(kind, self.id, self.after, self.before, self.index)
 
 

@@ -170,33 +170,7 @@ class FunctionNode(Node):
                 take=take,
                 send=send_all if inspect.isgeneratorfunction(function) else answer,
             )
-        if inspect.isasyncgenfunction(function):
-
-            async def receive_stream(msg: Message) -> None:
-                values: AsyncIterator[Any] = call(msg)
-                async for value in values:
-                    send(clone(msg), value)
-
-            return receive_stream
-        if inspect.iscoroutinefunction(function):
-
-            async def receive_later(msg: Message) -> None:
-                answer(msg, await call(msg))
-
-            return receive_later
-        if inspect.isgeneratorfunction(function):
-
-            def receive_many(msg: Message) -> None:
-                values: Iterator[Any] = call(msg)
-                for value in values:
-                    send(clone(msg), value)
-
-            return receive_many
-
-        def receive(msg: Message) -> None:
-            answer(msg, call(msg))
-
-        return receive
+        return _loop_handler(function, call, send, answer)
 
     def _work(self, fields: dict[str, Any]) -> _Work:
         function = type(self).function
@@ -205,6 +179,45 @@ class FunctionNode(Node):
             self
         )
         return _Work(None if importable else function, module, name, fields)
+
+
+def _loop_handler(
+    function: Callable[..., Any],
+    call: Callable[[Message], Any],
+    send: Callable[[Message, Any], None],
+    answer: Callable[[Message, Any], None],
+) -> Receive:
+    """Return the handler that calls a function on the event loop.
+
+    ``send`` gets each value of a generator, and ``answer`` the result of any other function.
+    """
+    if inspect.isasyncgenfunction(function):
+
+        async def receive_stream(msg: Message) -> None:
+            values: AsyncIterator[Any] = call(msg)
+            async for value in values:
+                send(clone(msg), value)
+
+        return receive_stream
+    if inspect.iscoroutinefunction(function):
+
+        async def receive_later(msg: Message) -> None:
+            answer(msg, await call(msg))
+
+        return receive_later
+    if inspect.isgeneratorfunction(function):
+
+        def receive_many(msg: Message) -> None:
+            values: Iterator[Any] = call(msg)
+            for value in values:
+                send(clone(msg), value)
+
+        return receive_many
+
+    def receive(msg: Message) -> None:
+        answer(msg, call(msg))
+
+    return receive
 
 
 NodeClass = type[FunctionNode]

@@ -66,7 +66,9 @@ def step_results(msgs: Iterable[Message]) -> Message:
     """Merge the ``steps`` results and run IDs of several messages, for their combined message."""
     combined: Message = {}
     for msg in msgs:
-        for key in ("steps", RUN_IDS) if RUN_IDS in msg else ():
+        if RUN_IDS not in msg:
+            continue
+        for key in ("steps", RUN_IDS):
             if isinstance(msg.get(key), dict):
                 combined[key] = combined.get(key, {}) | msg[key]
     return combined

@@ -138,7 +138,9 @@ class NodePackages:
         classes: dict[str, type[Node]] = {}
         for name in modules:
             module = self._import(name)
-            for cls in node_classes(module) if module is not None else ():
+            if module is None:
+                continue
+            for cls in node_classes(module):
                 if classes.setdefault(cls.spec.type, cls) is not cls:
                     self.broken[name] = str(defined_twice(classes[cls.spec.type], cls))
         return classes

@@ -126,7 +126,9 @@ def _trigger_output(name: str, key: str, help: str) -> Parameter:
 
     def read(entry: Fields) -> Any:
         type = entry[f"{key}type"]
-        return None if type == "nul" else msg.payload if type == own else typed.read(entry)
+        if type == "nul":
+            return None
+        return msg.payload if type == own else typed.read(entry)
 
     return replace(typed, write=write, read=read, help=f"{help} None sends nothing.")
 

@@ -237,7 +237,8 @@ class MessageExpression(Expression["MessageExpression"]):
         result._rule = {**(result._rule or {}), "case": ignore_case}
         if isinstance(pattern, str) and (text := _formula("$string({})", self)):
             escaped = re.sub(r"\\.|/", lambda m: r"\/" if m[0] == "/" else m[0], pattern)
-            result._jsonata = f"$contains({text}, /{escaped or '(?:)'}/{'i' * ignore_case})"
+            flags = "i" if ignore_case else ""
+            result._jsonata = f"$contains({text}, /{escaped or '(?:)'}/{flags})"
         return result
 
     def has_key(self, key: Any) -> MessageExpression:
@@ -637,7 +638,9 @@ def typed_input(value: Any, types: Sequence[str]) -> tuple[Any, str]:
             candidates = [] if is_variable else [(value, "str")]
         elif isinstance(value, bool | int | float):
             candidates = [(_json(value), "bool" if isinstance(value, bool) else "num")]
-        candidates += [(_json(value), "len")] * (isinstance(value, int)) + [(_json(value), "json")]
+        if isinstance(value, int):
+            candidates.append((_json(value), "len"))
+        candidates.append((_json(value), "json"))
     for text, type in candidates:
         if type in types:
             return text, type

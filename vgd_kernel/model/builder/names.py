@@ -32,7 +32,9 @@ def snake_case(name: str) -> str:
     """
     words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", name)
     text = re.sub(r"[\W_]+", "_", words, flags=re.ASCII).strip("_").lower() or "unnamed"
-    return f"n_{text}" if text[0].isdigit() else f"{text}_" if keyword.iskeyword(text) else text
+    if text[0].isdigit():
+        return f"n_{text}"
+    return f"{text}_" if keyword.iskeyword(text) else text
 
 
 def canvas_name(type: str, cls: type[Node]) -> str:

@@ -9,7 +9,7 @@ import re
 import types
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
-from typing import Annotated, Any, Literal, Union, get_args, get_origin
+from typing import Annotated, Any, Literal, NamedTuple, Union, get_args, get_origin
 
 from pydantic import BaseModel
 from pydantic.fields import FieldInfo
@@ -244,77 +244,105 @@ def _same(value: Any) -> Any:
     return value
 
 
+class _Conversion(NamedTuple):
+    """A parameter's type, and how its argument is written to one field and read from it."""
+
+    annotation: str
+    write: Callable[[Any], Any] = plain
+    read: Callable[[Any], Any] = _same
+    refers_to: str = ""
+
+
 def _of_field(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) -> Parameter:
-    """Return the parameter for a field. The first matching kind of field decides."""
-
-    def parameter(
-        annotation: str,
-        write: Callable[[Any], Any] = plain,
-        read: Callable[[Any], Any] = _same,
-        refers_to: str = "",
-    ) -> Parameter:
-        return Parameter(
-            name, annotation, (key,), lambda value: {key: write(value)},
-            lambda entry: read(entry[key]), refers_to=refers_to,
-        )  # fmt: skip
-
-    widget, kind = hint.get("widget"), info.annotation
-    choices = get_args(kind) if get_origin(kind) is Literal else ()
-    text = f"{hint['title']} {hint['description']}"
+    """Return the parameter for a field."""
     if "typeField" in hint:
         return typed_parameter(name, key, hint["typeField"], hint["types"])
+    annotation, write, read, refers_to = _conversion(key, name, info, hint, sugar)
+    return Parameter(
+        name,
+        annotation,
+        (key,),
+        lambda value: {key: write(value)},
+        lambda entry: read(entry[key]),
+        refers_to=refers_to,
+    )
+
+
+def _conversion(key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar) -> _Conversion:
+    """Return the conversion for a field. The first matching kind of field decides."""
+    widget, kind = hint.get("widget"), info.annotation
+    choices = get_args(kind) if get_origin(kind) is Literal else ()
     if widget == "config":
         annotation = "NodeRef | str | bool | Mapping[str, Any]"
-        return parameter(annotation, refers_to=f"config:{hint['type']}")
+        return _Conversion(annotation, refers_to=f"config:{hint['type']}")
     if widget == "sender":
-        return parameter("NodeRef | str | DataFrame", refers_to="sender")
+        return _Conversion("NodeRef | str | DataFrame", refers_to="sender")
     if widget in ("links", "nodes"):
-        return parameter("Nodes", _node_ids, refers_to="nodes")
+        return _Conversion("Nodes", _node_ids, refers_to="nodes")
     if set(choices) == {"true", "false"}:
-        return parameter("bool", lambda value: json.dumps(_boolean(value)), "true".__eq__)
+        return _Conversion("bool", lambda value: json.dumps(_boolean(value)), "true".__eq__)
     if choices:
-        return parameter(annotation_of(kind), lambda value: _choice(value, choices))
+        return _Conversion(annotation_of(kind), lambda value: _choice(value, choices))
     if kind is bool or widget == "checkbox":
-        return parameter("bool", _boolean)
+        return _Conversion("bool", _boolean)
+    if number := _number_conversion(key, name, info, hint, sugar):
+        return number
+    if kind is str:
+        return _text_conversion(key, name, info, hint, sugar)
+    if get_origin(kind) is list:
+        item = _bare(get_args(kind)[0])
+        if isinstance(item, type) and issubclass(item, BaseModel):
+            return _Conversion(*rows_of(item))
+        return _Conversion(annotation_of(kind), lambda value: plain(as_list(value)))
+    return _Conversion(annotation_of(kind))
+
+
+def _number_conversion(
+    key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar
+) -> _Conversion | None:
+    """Return the conversion for a number or a duration; None for any other field."""
+    widget, kind = hint.get("widget"), info.annotation
     is_number_text = kind is str and (
         _has(info, NumberText)
         or key in (*sugar.numbers, *sugar.seconds)
         or bool(re.fullmatch(r"\d+", str(info.default)))
     )
-    if is_number_text or annotation_of(kind) in ("int", "float", "float | None"):
-        is_time = key in sugar.seconds or _SECONDS_NAME.search(name) or _SECONDS_TEXT.search(text)
-        store, read = (number_text, text_number) if is_number_text else (plain, _same)
-        annotation = "float | str" if is_number_text else annotation_of(kind)
-        if widget == "choice" and (labels := hint.get("labels")) and not is_time:
-            return parameter(annotation, lambda value: store(_numbered_choice(value, labels)), read)
-        if not is_time:
-            return parameter(annotation, store, read)
-        if not is_number_text and kind is not int:  # the flow gets a number, which its form needs
-            annotation += " | str | timedelta"
-            return parameter(annotation, lambda value: plain(to_number(value)))
-        return parameter(f"{annotation} | timedelta", lambda value: store(seconds(value)), read)
-    if kind is str:
-        if hint.get("language") == "python":
-            return parameter("str | Callable[..., Any]", refers_to="function")
-        if hint.get("language") == "json":
-            return parameter("str | Mapping[str, Any] | Sequence[Any]", _json_text)
-        if _has(info, PathText):
-            return parameter("str | Property", _property_path)
-        one = "StrPath" if widget == "file" or _PATH_NAME.search(name) else "str"
-        if key in sugar.columns:
-            if key in sugar.lists or _COMMAS_TEXT.search(text):
-                several = "str | Column | Sequence[str | Column]"
-                return parameter(several, lambda value: _comma_list(_column_names(value)))
-            return parameter("str | Column", _column_names)
-        if key in sugar.lists or _COMMAS_TEXT.search(text):
-            return parameter(f"{one} | Sequence[{one}]", _comma_list)
-        return parameter(one)
-    if get_origin(kind) is list:
-        item = _bare(get_args(kind)[0])
-        if isinstance(item, type) and issubclass(item, BaseModel):
-            return parameter(*rows_of(item))
-        return parameter(annotation_of(kind), lambda value: plain(as_list(value)))
-    return parameter(annotation_of(kind))
+    if not is_number_text and annotation_of(kind) not in ("int", "float", "float | None"):
+        return None
+    text = f"{hint['title']} {hint['description']}"
+    is_time = key in sugar.seconds or _SECONDS_NAME.search(name) or _SECONDS_TEXT.search(text)
+    store, read = (number_text, text_number) if is_number_text else (plain, _same)
+    annotation = "float | str" if is_number_text else annotation_of(kind)
+    if widget == "choice" and (labels := hint.get("labels")) and not is_time:
+        return _Conversion(annotation, lambda value: store(_numbered_choice(value, labels)), read)
+    if not is_time:
+        return _Conversion(annotation, store, read)
+    if not is_number_text and kind is not int:  # the flow gets a number, which its form needs
+        annotation += " | str | timedelta"
+        return _Conversion(annotation, lambda value: plain(to_number(value)))
+    return _Conversion(f"{annotation} | timedelta", lambda value: store(seconds(value)), read)
+
+
+def _text_conversion(
+    key: str, name: str, info: FieldInfo, hint: Fields, sugar: Sugar
+) -> _Conversion:
+    """Return the conversion for a string, which may hold code, a path or a list of names."""
+    if hint.get("language") == "python":
+        return _Conversion("str | Callable[..., Any]", refers_to="function")
+    if hint.get("language") == "json":
+        return _Conversion("str | Mapping[str, Any] | Sequence[Any]", _json_text)
+    if _has(info, PathText):
+        return _Conversion("str | Property", _property_path)
+    is_list = key in sugar.lists or _COMMAS_TEXT.search(f"{hint['title']} {hint['description']}")
+    if key in sugar.columns:
+        if is_list:
+            several = "str | Column | Sequence[str | Column]"
+            return _Conversion(several, lambda value: _comma_list(_column_names(value)))
+        return _Conversion("str | Column", _column_names)
+    one = "StrPath" if hint.get("widget") == "file" or _PATH_NAME.search(name) else "str"
+    if is_list:
+        return _Conversion(f"{one} | Sequence[{one}]", _comma_list)
+    return _Conversion(one)
 
 
 def typed_parameter(name: str, key: str, type_key: str, types: Sequence[str]) -> Parameter:
@@ -328,9 +356,13 @@ def typed_parameter(name: str, key: str, type_key: str, types: Sequence[str]) ->
             return {key: value, type_key: "msg" if "msg" in types else "jsonata"}
         return dict(zip((key, type_key), typed_input(value, types), strict=True))
 
+    if "json" in types:
+        annotation = "Any"
+    elif "str" not in types:
+        annotation = f"str | {annotation}"
     return Parameter(
         name,
-        "Any" if "json" in types else annotation if "str" in types else f"str | {annotation}",
+        annotation,
         (key, type_key),
         write,
         lambda entry: python_value(entry[key], entry[type_key], types),
@@ -436,8 +468,11 @@ def rows_of(item: type[BaseModel]) -> tuple[str, Callable[[Any], Any], Callable[
         return fields[key].default
 
     annotation = f"str | Sequence[str | {item.__name__}Row]"
-    mapping = " | Mapping[str, str | type]" if keys[-1] == "type" else " | Mapping[str, str]"
-    return annotation + mapping * (len(keys) == 2), write, read
+    if len(keys) == 2:
+        annotation += (
+            " | Mapping[str, str | type]" if keys[-1] == "type" else " | Mapping[str, str]"
+        )
+    return annotation, write, read
 
 
 def _type_choice(value: Any, info: FieldInfo) -> Any:

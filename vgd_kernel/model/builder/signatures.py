@@ -381,12 +381,8 @@ class Signature:
             return None
         return arguments | {self.step_names[key]: value for key, value in settings.items()}
 
-    def _field_arguments(self, entry: Fields, without: Iterable[str]) -> dict[str, Any] | None:
-        target = {key: value for key, value in entry.items() if key not in PLACE}
-        present = self.defaults | target
-        changed = {k for k, v in target.items() if not same(v, self.defaults.get(k, MISSING))}
-        if "name" in changed:
-            changed |= self._required_with_name.keys() & target.keys()
+    def _candidate_arguments(self, present: Fields, without: Iterable[str]) -> dict[str, Any]:
+        """Return the argument that each parameter reads from a node's fields, if it has one."""
         candidates = {}
         for name, parameter in self.parameters.items():
             if name in self.step_names.values():
@@ -400,6 +396,15 @@ class Signature:
                 continue  # one of the keywords would be taken for another parameter
             if name not in without and (is_given or (value is None and _takes_none(parameter))):
                 candidates[name] = value
+        return candidates
+
+    def _field_arguments(self, entry: Fields, without: Iterable[str]) -> dict[str, Any] | None:
+        target = {key: value for key, value in entry.items() if key not in PLACE}
+        present = self.defaults | target
+        changed = {k for k, v in target.items() if not same(v, self.defaults.get(k, MISSING))}
+        if "name" in changed:
+            changed |= self._required_with_name.keys() & target.keys()
+        candidates = self._candidate_arguments(present, without)
 
         def distance(arguments: Mapping[str, Any]) -> float:
             """Count the fields that the arguments leave wrong; they must set none wrong."""
@@ -453,6 +458,11 @@ class Signature:
             rows = [row if row in old_rows else _with_plain_numbers(row) for row in entry[key]]
             entry = self._with_tidy_rows(entry | {key: rows}, key, is_new=is_new)
             entry = self._with_written_rows(entry, key)
+
+        return self._with_inactive_reset(entry, built)
+
+    def _with_inactive_reset(self, entry: Entry, built: Fields) -> Entry:
+        """Reset the fields without effect in the node's mode, if they would need ``raw``."""
         present = self.defaults | entry
         inactive = {
             key: self.defaults[key]
@@ -533,10 +543,11 @@ class Signature:
     ) -> list[tuple[str, str]]:
         """Return bound arguments as code, each piece with the name of its parameter."""
         pieces: list[tuple[str, str]] = []
-        for name in self.positional if by_position else ():
-            if name not in arguments:
-                break
-            pieces.append((name, literal(arguments[name])))
+        if by_position:
+            for name in self.positional:
+                if name not in arguments:
+                    break
+                pieces.append((name, literal(arguments[name])))
         done = {name for name, _ in pieces}
         star, keywords = self.variadic("*"), self.variadic("**")
         if star and star.name in arguments:

@@ -186,7 +186,12 @@ class Expression(Symbol, Generic[ResultT]):
 
 def _operand(value: Any, binding: int) -> str:
     code = literal(value)
-    own = value._binding if isinstance(value, Symbol) else 6 if code[0] == "-" else ATOM
+    if isinstance(value, Symbol):
+        own = value._binding
+    elif code[0] == "-":
+        own = 6  # a negative number binds like a unary minus
+    else:
+        own = ATOM
     return code if own >= binding else f"({code})"
 
 

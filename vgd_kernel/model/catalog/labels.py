@@ -106,9 +106,11 @@ def _at(raw: Mapping[str, Any], path: str) -> Any:
     for step in path.split("."):
         if isinstance(value, Mapping):
             value = value.get(step)
+        elif isinstance(value, list) and step == "length":
+            value = len(value)
         elif isinstance(value, list):
             at = int(step) if step.isdigit() else -1
-            value = len(value) if step == "length" else value[at] if 0 <= at < len(value) else None
+            value = value[at] if 0 <= at < len(value) else None
         else:
             return None
     return value

@@ -196,7 +196,9 @@ def check_configs(view: View) -> Iterator[Problem]:
     """Checks for missing and unused config nodes."""
     for entry in view.running():
         cls = view.registry.get(entry["type"])
-        for name, config_type, required in config_references(cls) if cls is not None else ():
+        if cls is None:
+            continue
+        for name, config_type, required in config_references(cls):
             problem = _reference(view, entry, name, config_type, required=required)
             if problem is not None:
                 yield problem
@@ -435,7 +437,9 @@ def _ports(value: Any) -> list[Mapping[str, Any]]:
 def _ends(port: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
     """Yield (id, port) for each end that is well formed."""
     wires = port.get("wires")
-    for wire in wires if isinstance(wires, list) else ():
+    if not isinstance(wires, list):
+        return
+    for wire in wires:
         if isinstance(wire, dict) and isinstance(wire.get("id"), str):
             number = wire.get("port", 0)
             yield wire["id"], number if isinstance(number, int) else 0

@@ -57,9 +57,10 @@ def ignored_fields(
         others = () if path else (*DOCUMENT_FIELDS, *EDITOR_FIELDS, *cls.model_fields, *order)
         unused, prefix = other_modes(layout, row), re.sub(r"\.\d+", "", path)
         needed = [k for k in layout.defaults if prefix + k in cls.spec.needs and k not in unused]
-        for key in () if accepts_any else row:
-            if key not in layout.defaults and key not in others:
-                yield _unknown(entry, path, key, layout, row, needed)
+        if not accepts_any:
+            for key in row:
+                if key not in layout.defaults and key not in others:
+                    yield _unknown(entry, path, key, layout, row, needed)
         for key, (mode, current, allowed) in unused.items():
             if not layout.is_written(key, row.get(key)) or path + mode in invalid:
                 continue

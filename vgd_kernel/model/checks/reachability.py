@@ -121,8 +121,12 @@ def _add_exits(instance: Entry, definition: Entry, steps: dict[str, list[str]]) 
 
 def _inner(ports: Any) -> Iterator[str]:
     """Yield the nodes inside of a subflow that its ports are wired to."""
-    for port in ports if isinstance(ports, list) else ():
+    if not isinstance(ports, list):
+        return
+    for port in ports:
         wires = port.get("wires") if isinstance(port, Mapping) else None
-        for end in wires if isinstance(wires, list) else ():
+        if not isinstance(wires, list):
+            continue
+        for end in wires:
             if isinstance(end, Mapping):
                 yield str(end.get("id", ""))

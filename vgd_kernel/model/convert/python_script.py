@@ -125,8 +125,9 @@ class _Script:
             is_drawn = (id, 0) in self._pending
             entry = entry | {"wires": [[] for _ in entry["wires"]]} if is_drawn else entry
             call = self._call(entry)
-            for source in call.wired if call else ():
-                self._pending[source.id, source.port].pop(0)
+            if call:
+                for source in call.wired:
+                    self._pending[source.id, source.port].pop(0)
             fields = {key: value for key, value in entry.items() if key not in ("id", "type")}
             self._steps.append(_Step(entry, call, fields))
         self._built[id] = entry

@@ -89,9 +89,10 @@ def main_process_reason(entry: Entry, *, in_subflow: bool) -> str:
             return "computes names at run time, so its dependencies are unknown"
     has_code = kind == "python" or has_role(entry, "python code")
     is_python = has_code or entry.get("language") == "python"
-    for module in imported_modules(entry) if is_python else ():
-        if module not in _STATELESS_MODULES:
-            return f"imports {module}, where other nodes may store values"
+    if is_python:
+        for module in imported_modules(entry):
+            if module not in _STATELESS_MODULES:
+                return f"imports {module}, where other nodes may store values"
     return ""
 
 

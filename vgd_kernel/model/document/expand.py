@@ -94,16 +94,15 @@ def expand(entries: Iterable[Mapping[str, Any]]) -> Expanded:
     """
     all_entries = list(entries)
     links = _link_wires(all_entries)
-    return _Expansion(
-        [
-            {**entry, "wires": [links[entry["id"]]]}
-            if entry["id"] in links
-            else entry
-            if entry.__class__ is dict and not entry["type"].startswith(SUBFLOW_PREFIX)
-            else dict(entry)
-            for entry in all_entries
-        ]
-    ).run()
+    prepared: list[dict[str, Any]] = []
+    for entry in all_entries:
+        if entry["id"] in links:
+            prepared.append({**entry, "wires": [links[entry["id"]]]})
+        elif entry.__class__ is dict and not entry["type"].startswith(SUBFLOW_PREFIX):
+            prepared.append(entry)
+        else:
+            prepared.append(dict(entry))
+    return _Expansion(prepared).run()
 
 
 def _link_wires(entries: Iterable[Mapping[str, Any]]) -> dict[str, list[str]]:
@@ -256,7 +255,9 @@ def _ports(definition: Entry, key: str) -> list[Mapping[str, Any]]:
 def _ends(port: Mapping[str, Any]) -> Iterator[tuple[str, int]]:
     """Yield (node id, port number) of each inner end of a subflow's port."""
     wires = port.get("wires")
-    for end in wires if isinstance(wires, list) else ():
+    if not isinstance(wires, list):
+        return
+    for end in wires:
         number = str(end.get("port") or 0) if isinstance(end, dict) else ""
         if number.isdecimal() and int(number) < MAX_PORTS:
             yield str(end.get("id", "")), int(number)

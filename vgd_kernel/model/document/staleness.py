@@ -93,8 +93,9 @@ def _dependencies(document: FlowDocument) -> Iterator[tuple[str, int, str]]:
         if entry["type"] == "link call":
             links = entry.get("links")
             yield from ((source, 0, id) for source in answering)
-            for link in links if isinstance(links, list) else ():
-                yield str(link), 0, id
+            if isinstance(links, list):
+                for link in links:
+                    yield str(link), 0, id
 
 
 def _environments(entry: Mapping[str, Any], entries: Mapping[str, Any]) -> Iterator[str]:

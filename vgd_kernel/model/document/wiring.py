@@ -30,8 +30,12 @@ def is_node(entry: Mapping[str, Any]) -> bool:
 def wires_of(entry: Mapping[str, Any]) -> Iterator[tuple[int, str]]:
     """Yield (port, target id) for every well-formed wire of an entry."""
     wires = entry.get("wires")
-    for port, targets in enumerate(wires if isinstance(wires, list) else ()):
-        for target in targets if isinstance(targets, list) else ():
+    if not isinstance(wires, list):
+        return
+    for port, targets in enumerate(wires):
+        if not isinstance(targets, list):
+            continue
+        for target in targets:
             if isinstance(target, str):
                 yield port, target
 
@@ -90,7 +94,9 @@ def links_of(document: FlowDocument) -> dict[str, set[str]]:
     targets: dict[str, set[str]] = {}
     for entry in document:
         links = entry.get("links")
-        for other in links if isinstance(links, list) else ():
+        if not isinstance(links, list):
+            continue
+        for other in links:
             if entry["type"] == "link out" and entry.get("mode", "link") == "link":
                 targets.setdefault(entry["id"], set()).add(str(other))
             elif entry["type"] == "link in" and other in document:

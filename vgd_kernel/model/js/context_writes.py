@@ -396,9 +396,14 @@ class ContextWrites:
         if callee["type"] == "MemberExpression":
             owner, name = self._visit(callee["object"]), self._name(callee, "property")
             function = owner.properties.get(name, Value()).function
-            for method in owner.properties.values() if "*" in name else ():  # a table of handlers
-                call: Tree = {"type": "CallExpression", "callee": method.function, "arguments": []}
-                self._branch(self._visit(callee["property"]), method.function and call)
+            if "*" in name:  # a table of handlers
+                for method in owner.properties.values():
+                    call: Tree = {
+                        "type": "CallExpression",
+                        "callee": method.function,
+                        "arguments": [],
+                    }
+                    self._branch(self._visit(callee["property"]), method.function and call)
         else:
             owner, name, function = Value(), callee.get("name", ""), self._visit(callee).function
         arguments = [self._visit(each) for each in argument_trees]
@@ -460,7 +465,9 @@ class ContextWrites:
 
 
 def _sum(left: Value, sign: str, right: Value) -> Value:
-    step = (1 if sign == "+" else -1) if right.constant == 1 else 0
+    step = 0
+    if right.constant == 1:
+        step = 1 if sign == "+" else -1
     has_text = any(
         each.pattern != "*" and not isinstance(each.constant, int | float) for each in (left, right)
     )

@@ -232,13 +232,27 @@ def _differences_in(entries: Collection[Entry]) -> dict[str, Difference]:
                 members.append((entry, use))
             elif entry.get("language") != "typescript":  # which Node-RED lacks
                 result.setdefault(str(entry["id"]), use)
+    functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
+    if functions:
+        for entry, _ in members:
+            if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
+                result[str(entry["id"])] = _CONVERTED
+    for id, difference in _sharing_differences(members, functions, readers):
+        result.setdefault(id, difference)
+    for id, difference in _core_differences(entries):
+        result.setdefault(id, difference)
+    return result
+
+
+def _sharing_differences(
+    members: Collection[tuple[Entry, _Use]],
+    functions: Collection[tuple[str, _Use]],
+    readers: Collection[str],
+) -> Iterator[tuple[str, Difference]]:
+    """Yield the functions for which it matters that the other nodes get copies of objects."""
     columns = zip(_Use(), *(use for _, use in members), strict=True)
     total = _Use._make(SCALAR.union(*column) for column in columns)
     shared = _shared_places(total)
-    functions = [(str(entry["id"]), use) for entry, use in members if _is_javascript(entry)]
-    for entry, _ in members if functions else ():
-        if entry["id"] in reached and not (_is_javascript(entry) or _is_exact(entry)):
-            result[str(entry["id"])] = _CONVERTED
     users = [id for id, use in functions if shared & use.changed.union(use.inspected, *use.links)]
     interprets = any(entry["type"] in _INTERPRETERS - {"inject"} for entry, _ in members)
     is_linked = any(PART in link for link in total.links)
@@ -247,14 +261,11 @@ def _differences_in(entries: Collection[Entry]) -> dict[str, Difference]:
         is_copied = (use.typed and total.changed) or (use.uncloned and changes_parts)
         is_stale = id in readers and PART in total.changed
         if is_copied or is_stale or id in users:
-            result.setdefault(id, _sharing_of(shared & use.stored.union(use.inspected, *use.links)))
+            yield id, _sharing_of(shared & use.stored.union(use.inspected, *use.links))
         elif shared and not users:
-            result.setdefault(id, _SHARED_BY_OTHERS)
+            yield id, _SHARED_BY_OTHERS
         elif use.typed and interprets:
-            result.setdefault(id, _INTERPRETED)
-    for id, difference in _core_differences(entries):
-        result.setdefault(id, difference)
-    return result
+            yield id, _INTERPRETED
 
 
 def _core_differences(entries: Collection[Entry]) -> Iterator[tuple[str, Difference]]:
@@ -305,9 +316,11 @@ def _inexact_texts(entry: Entry) -> Iterable[tuple[str, str]]:
 def _sets_index(entry: Entry) -> bool:
     """Return whether a change node writes to an item of an array."""
     rules = entry.get("rules") if entry["type"] == "change" else None
+    if not isinstance(rules, list):
+        return False
     paths = (
         str(rule.get(field))
-        for rule in (rules if isinstance(rules, list) else ())
+        for rule in rules
         if isinstance(rule, Mapping)
         for field in (("p", "to") if rule.get("t") == "move" else ("p",))
     )
@@ -376,9 +389,11 @@ def _shared_places(use: _Use) -> Objects:
 def sharing_nodes(entries: Collection[Entry], inexact: Mapping[str, Difference]) -> set[str]:
     """Return the nodes whose messages may have objects that another node has kept."""
     unproven = {id for id, each in inexact.items() if each not in _WITHOUT_SHARING}
+    if not unproven:
+        return set()
     return {
         str(entry["id"])
-        for group in (Analysis().connected(entries).values() if unproven else ())
+        for group in Analysis().connected(entries).values()
         if any(each["id"] in unproven for each in group) and any(map(may_keep_objects, group))
         for entry in group
     }
@@ -503,14 +518,9 @@ def _use_of_code(source: str) -> _Use | Difference:
     if others := sorted(kinds - _PLAIN - typed):
         cause = f"may send or store an object of the type {others[0]}"
         return Difference(cause, "other nodes get a copy, or only its data")
-    held = code.reachable(code.timed | code.awaited)
-    is_stored = held & in_contexts or any(name.startswith(KEY) for name in held)
-    messages = code.sent
-    for _ in range(2):  # the arrays of outputs, and of an output's messages
-        messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))
+    messages = _sent_messages(code)
     changed = code.changed | messages  # any node may change a message itself
-    is_changed = code.reachable(code.uncloned) & (changed | held)
-    if is_stored or is_changed or code.reachable(code.timed) & code.reachable(code.returned):
+    if _captures_objects(code, in_contexts, changed):
         return _CAPTURED
     if PART in code.rewritten:  # even the clones of a message share the memory of its buffers
         return _SHARED
@@ -527,4 +537,22 @@ def _use_of_code(source: str) -> _Use | Difference:
         filled=frozenset(key for key in stored if code.contents[key] - {key}),
         typed=_TYPED & kinds,
         uncloned=code.uncloned,
+    )
+
+
+def _sent_messages(code: Effects) -> Objects:
+    """Return the objects that code sends, and the messages inside the arrays among them."""
+    messages = code.sent
+    for _ in range(2):  # the arrays of outputs, and of an output's messages
+        messages |= code.members(frozenset(m for m in messages if m.startswith(("array", "copy"))))
+    return messages
+
+
+def _captures_objects(code: Effects, in_contexts: Objects, changed: Objects) -> bool:
+    """Return whether code may still use an object after it has stored or sent it."""
+    held = code.reachable(code.timed | code.awaited)
+    is_stored = held & in_contexts or any(name.startswith(KEY) for name in held)
+    is_changed = code.reachable(code.uncloned) & (changed | held)
+    return bool(
+        is_stored or is_changed or code.reachable(code.timed) & code.reachable(code.returned)
     )

@@ -7,7 +7,7 @@ short items is laid out in columns. Source: Node.js, ``lib/internal/util/inspect
 import datetime
 import math
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 from typing import Any
 
@@ -41,9 +41,14 @@ def _escaped(match: re.Match[str]) -> str:
 
 
 def _quote(text: str) -> str:
-    quote = "'" if "'" not in text else '"' if '"' not in text else "`" if "`" not in text else "'"
-    if quote == "`" and "${" in text:
+    if "'" not in text:
         quote = "'"
+    elif '"' not in text:
+        quote = '"'
+    elif "`" not in text and "${" not in text:
+        quote = "`"
+    else:
+        quote = "'"  # every kind of quote needs escapes
     body = _CONTROL.sub(_escaped, text)
     return quote + (body.replace("'", "\\'") if quote == "'" else body) + quote
 
@@ -92,21 +97,35 @@ class _Writer:
             return f"[{name.partition('(')[0].strip() or ('Array' if is_list else 'Object')}]"
         self.reached = level
         if kind in ("map", "set"):
-            items = [
-                " => ".join(self.write(part, level + 1, indent + 2, inner) for part in entry)
-                for entry in (value if kind == "map" else zip(value))
-            ]
+            items = self.entries(value if kind == "map" else zip(value), level, indent, inner)
             return name + self.join(items, "{}", level, indent, None)
         if is_list:
-            items = [self.write(v, level + 1, indent + 2, inner) for v in value[:MAX_ITEMS]]
-            items = _with_holes(items, own) if isinstance(value, ArrayValue) else items
-            rest = len(value) - MAX_ITEMS
-            if rest > 0:
-                items.append(f"... {rest} more item{'s' if rest > 1 else ''}")
+            items = self.elements(value, level, indent, inner)
             items += self.properties(named, level, indent, inner)
             return name + self.join(items, "[]", level, indent, None if named else value)
         items = self.properties(value, level, indent, inner)
         return name + self.join(items, "{}", level, indent, None)
+
+    def entries(
+        self, entries: Iterable[Sequence[Any]], level: int, indent: int, parents: tuple[int, ...]
+    ) -> list[str]:
+        """Return the texts of a Map's pairs, or of a Set's single values."""
+        return [
+            " => ".join(self.write(part, level + 1, indent + 2, parents) for part in entry)
+            for entry in entries
+        ]
+
+    def elements(
+        self, array: Sequence[Any], level: int, indent: int, parents: tuple[int, ...]
+    ) -> list[str]:
+        """Return the texts of an array's first items, and a count of the others."""
+        items = [self.write(item, level + 1, indent + 2, parents) for item in array[:MAX_ITEMS]]
+        if isinstance(array, ArrayValue):
+            items = _with_holes(items, array.properties())
+        rest = len(array) - MAX_ITEMS
+        if rest > 0:
+            items.append(f"... {rest} more item{'s' if rest > 1 else ''}")
+        return items
 
     def properties(
         self, value: Any, level: int, indent: int, parents: tuple[int, ...]
@@ -137,7 +156,11 @@ def _with_holes(items: list[str], properties: Mapping[str, Any]) -> list[str]:
     result = []
     for is_present, run in groupby(range(len(items)), lambda at: str(at) in properties):
         texts = [items[at] for at in run]
-        result += texts if is_present else [f"<{len(texts)} empty item{'s' * (len(texts) > 1)}>"]
+        if is_present:
+            result += texts
+        else:
+            noun = "items" if len(texts) > 1 else "item"
+            result.append(f"<{len(texts)} empty {noun}>")
     return result
 
 

@@ -642,8 +642,10 @@ def with_selections(expression: str) -> str:
 
 def _last_argument(rest: str) -> list[str]:
     """Return the argument in a text such as ``, topic) + 1``, if it may be evaluated twice."""
+    if not rest.startswith(","):
+        return []
     depth, previous = 0, ""
-    for part in tokens(rest) if rest.startswith(",") else ():
+    for part in tokens(rest):
         is_call = part.text == "(" and part.after_value and previous not in _REPEATABLE
         if is_call or part.text in ("~", "{") or (part.text == "," and part.start and not depth):
             break
@@ -667,7 +669,9 @@ def selection(get: Callable[[str], Any], path: str, keys: Sequence[Any]) -> Any:
             if get(f"{parent}.length") is not UNDEFINED:
                 depth, value = level, get(parent)
                 break
-    for key in () if value is UNDEFINED else reversed(keys[:depth]):
+    if value is UNDEFINED:
+        return UNDEFINED
+    for key in reversed(keys[:depth]):
         value = {key: value}
     return value
 

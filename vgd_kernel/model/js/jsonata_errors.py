@@ -143,7 +143,12 @@ def _operator(text: str, expression: str) -> str:
 def _argument(text: str, expression: str) -> str:
     count = re.match(r"Argument count mismatch: expected ([0-9]+), got ([0-9]+)", text)
     match = re.match(r"Argument ([0-9]+)", text)
-    place = min(int(count[1]), int(count[2])) + 1 if count else int(match[1]) if match else 1
+    if count:
+        place = min(int(count[1]), int(count[2])) + 1  # the first missing or extra argument
+    elif match:
+        place = int(match[1])
+    else:
+        place = 1
     return f"Argument {place} of function {_function(expression)} does not match function signature"
 
 

@@ -108,7 +108,8 @@ def _tokens(source: str) -> Iterator[str]:
                 raise UnprovenError(word)
             yield "`" if word == "`" else ","
             at, word = text.end(), "`end" if text[1] == "`" else ","
-            braces += ["${"] * (word == ",")
+            if word == ",":
+                braces.append("${")
         if "\n" in match[0][: -len(match[1])] and (last == "return" or word in ("++", "--")):
             yield ";"
         yield (last := word)
@@ -410,7 +411,7 @@ class Effects:
             return _Operand(self._invoke(value, self._list(")")))
         if self._take("["):
             is_text = self._peek()[:1] in "'\"" and self._peek(1) == "]"
-            name = self._peek()[1:-1] * is_text
+            name = self._peek()[1:-1] if is_text else ""
             self._inspect(self._expression())
             self._expect("]")
         else:

@@ -109,7 +109,9 @@ class Question:
             if mismatch := Validator(self.schema).mismatch(answer):
                 raise FlowError(f"Invalid answer {answer!r:.80}: {mismatch}")
         elif self.choices:
-            word = ("yes" if answer else "no") if isinstance(answer, bool) else str(answer).strip()
+            word = str(answer).strip()
+            if isinstance(answer, bool):
+                word = "yes" if answer else "no"
             alike = [choice for choice in self.choices if choice.casefold() == word.casefold()]
             if not alike:
                 offered = ", ".join(map(repr, self.choices))

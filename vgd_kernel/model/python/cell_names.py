@@ -177,7 +177,9 @@ def _define(statement: ast.stmt, lines: Sequence[str], number: int, names: CellN
 
 def _bound(statement: ast.stmt) -> Iterator[str]:
     if isinstance(statement, (ast.Import, ast.ImportFrom)):
-        for alias in statement.names if statement.names[0].name != "*" else ():
+        if statement.names[0].name == "*":
+            return
+        for alias in statement.names:
             yield alias.asname or alias.name.partition(".")[0]
     elif isinstance(statement, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
         yield statement.name

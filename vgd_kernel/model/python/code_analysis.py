@@ -105,7 +105,12 @@ def _opens_to_read(call: ast.Call) -> bool:
 def command_paths(line: str) -> Iterator[tuple[str, Access]]:
     for redirection, *forms in _WORD.findall(line):
         if _PATH.fullmatch(word := "".join(forms)):
-            yield word, "append" if ">>" in redirection else "write" if redirection else "read"
+            if ">>" in redirection:
+                yield word, "append"
+            elif redirection:
+                yield word, "write"
+            else:
+                yield word, "read"
 
 
 def quoted_paths(code: str) -> Iterator[tuple[str, Access]]:

@@ -18,9 +18,10 @@ def emit_result(ctx: Context, result: Any, *, clone_first: bool = False) -> None
     if count and is_message_list(result):
         result = [list(item) if is_message_list(item) else item for item in result]
         if any(map(_has_message, result[count:])):
+            outputs = "outputs" if count > 1 else "output"
             ctx.log(
                 f"Messages were dropped: the result has {len(result)} items, one per output, but "
-                f"the node has {count} output{'s' * (count > 1)}. To send several messages to one "
+                f"the node has {count} {outputs}. To send several messages to one "
                 "output, return [[first, second]]. Otherwise, increase outputs.",
                 level="warn",
             )

@@ -70,11 +70,12 @@ class AppendLog:
         self.is_incomplete = UNKNOWN in writes
         self.unmatched: list[Write] = []
         self.noted: set[str] = set()  # the nodes that have called `warn_of_repeat`
-        for write in writes if is_repeat else ():
-            if write.rows:
-                self.unmatched.append(write)
-            else:
-                self._forget(write)
+        if is_repeat:
+            for write in writes:
+                if write.rows:
+                    self.unmatched.append(write)
+                else:
+                    self._forget(write)
 
     @classmethod
     def of_job(cls, file: Path, *, is_strict: bool, is_nested: bool = False) -> AppendLog:

@@ -201,8 +201,10 @@ def refused_nodes(
 
     With ``skips_guarded``, a policy with paths leaves the guarded types to the run.
     """
+    if not policy.confined:
+        return
     skips_guarded = skips_guarded and bool(policy.read or policy.write)
-    for entry in entries if policy.confined else ():
+    for entry in entries:
         if (cls := registry.get(entry["type"])) is None or (
             skips_guarded and cls.spec.guarded and _is_builtin(cls)
         ):

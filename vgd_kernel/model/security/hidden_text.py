@@ -220,12 +220,13 @@ def _decoded(
 ) -> Iterator[Hidden]:
     """Yield the hidden parts of a text with escapes, which starts at an offset."""
     plain, offsets, position = [], list[int](), 0
-    for match in escape.finditer(text) if escape else ():
-        code = re.sub("(?:amp;)+(?=.)", "", match[0]).replace("\\/", "/").replace("\\`", "`")
-        character = html.unescape(code.encode().decode("unicode_escape"))
-        plain += [text[position : match.start()], character]
-        offsets += range(position, match.start() + 1)
-        position = match.end()
+    if escape:
+        for match in escape.finditer(text):
+            code = re.sub("(?:amp;)+(?=.)", "", match[0]).replace("\\/", "/").replace("\\`", "`")
+            character = html.unescape(code.encode().decode("unicode_escape"))
+            plain += [text[position : match.start()], character]
+            offsets += range(position, match.start() + 1)
+            position = match.end()
     size = len(offsets)
     for part in hidden_in("".join(plain) + text[position:], place):
         start, end = (offsets[i] if i < size else i - size + position for i in part[:2])
@@ -235,60 +236,119 @@ def _decoded(
 def _in_tokens(text: str, place: str) -> Iterator[Hidden]:
     """Examine each literal at the place of the names that precede it in its expression."""
     is_code, root = place.startswith(CODE), root_of(place)
+    if not root and not _NAME_PART.search(text):
+        return  # output may be large
     outer = place.replace(CODE, TEXT, 1) if is_code and rule_of(place) else root
     levels, names, before, key = [("", outer)], outer, "\n", ""
     tokens = (_CODE_TOKEN if is_code else _TEXT_TOKEN).finditer(text)
-    for token in tokens if root or _NAME_PART.search(text) else ():  # output may be large
+    for token in tokens:
         symbol, word, literal = token[0], token["word"], token["literal"]
         after = text[token.end() : token.end() + 3].lstrip(" ")[:1]
         bracket, outer = levels[-1]
-        is_unpacking = is_code and (not bracket or _TARGETS.match(text, token.end()))
         if literal is not None:
-            is_key = _BEFORE_KEY.search(before) or (before[-1] in "{,([\n" and after == ":")
-            own = root if is_key else re.sub(r"(?i)\.\w*(?:headers|cookies)$", "", names)
-            own = own if rule_of(own) or before[-1] in "=:" else root  # for its name in a warning
+            is_key = _is_key(before, after)
+            own = root if is_key else _place_of_value(names, before, root)
             escape = None if "r" in (token["prefix"] or "").lower() else _ESCAPE
             yield from _decoded(literal, token.start("literal"), own, escape)
-            is_name = re.fullmatch(r"[\w-]+", literal) and (is_key or rule_of(literal) == "name")
-            key = f".{literal}" * bool(is_name)
+            key = _as_name(literal, is_key=is_key)
             names += key
         elif token.lastgroup == "comment":
             yield from _decoded(symbol, token.start(), root, None)
             continue
         elif word:
-            is_pin = word.isdigit() and len(word) > 3 and rule_of(names) == "name"
-            if is_code and (is_pin or (len(word) >= SHORTEST and not is_ordinary(word))):
+            is_pin = _is_pin(word, names)
+            if is_code and (is_pin or _looks_random(word)):
                 yield Hidden(*token.span(), names.rpartition(".")[2], word, "", is_pin)
             is_prose = not is_code and re.search(r"""[\w"']$""", before) and word != "value"
-            word = re.sub(r"(?i)^(?:set|add)_?(?:header|cookie)$", "headers.set", word)
-            word = {"params": "query"}.get(word, word) if (word, after) != ("query", "(") else ""
+            word = _standard_name(word, after)
             if (before[-1], word) != (":", "str"):
                 names = f"{outer if is_prose else names}.{word}"
         elif symbol in "([{":
             is_block = symbol == "{" and before[-1] in ")>"
             levels.append((symbol, names := root if is_block else names))
         elif symbol in ")]}":
-            outer = levels.pop()[1] + key * (symbol != "}") if len(levels) > 1 else root
+            if len(levels) == 1:
+                outer = root
+            elif symbol == "}":
+                outer = levels.pop()[1]
+            else:
+                outer = levels.pop()[1] + key  # as in headers["name"]
             names = names if after == "=" else outer
-        elif symbol == "," and (before[-2:] in ("('", '("') or is_unpacking):
-            pass  # a name and then its value, or one of several targets or values
-        elif symbol in (",;" if is_code else ",;<>\n") or (
-            symbol == "\n" and bracket in "{" and before[-1] not in ("=+\\" + ":" * bool(bracket))
-        ):
+        elif _ends_expression(token, before, bracket, is_code=is_code):
             names = outer
         if literal is None:
             key = ""
-        if symbol != "\n" or before[-1] not in "([{,":
-            before = (before + (token["quote"] or symbol)[-12:])[-12:]
+        before = _recent_syntax(before, token)
+
+
+def _recent_syntax(before: str, token: re.Match[str]) -> str:
+    """Add a token to the last few characters, in which a literal appears as its quote."""
+    if token[0] == "\n" and before[-1] in "([{,":
+        return before  # the expression continues on the next line
+    return (before + (token["quote"] or token[0])[-12:])[-12:]
+
+
+def _is_pin(word: str, names: str) -> bool:
+    return word.isdigit() and len(word) > 3 and rule_of(names) == "name"
+
+
+def _looks_random(word: str) -> bool:
+    return len(word) >= SHORTEST and not is_ordinary(word)
+
+
+def _is_key(before: str, after: str) -> bool:
+    """Return whether the text around a literal shows that it is a key."""
+    return bool(_BEFORE_KEY.search(before)) or (before[-1] in "{,([\n" and after == ":")
+
+
+def _place_of_value(names: str, before: str, root: str) -> str:
+    """Return the place at which a literal that follows some names is examined."""
+    own = re.sub(r"(?i)\.\w*(?:headers|cookies)$", "", names)
+    return own if rule_of(own) or before[-1] in "=:" else root  # for its name in a warning
+
+
+def _as_name(literal: str, *, is_key: bool) -> str:
+    """Return what a literal adds to the place of the values that follow it."""
+    is_name = re.fullmatch(r"[\w-]+", literal) and (is_key or rule_of(literal) == "name")
+    return f".{literal}" if is_name else ""
+
+
+def _standard_name(word: str, after: str) -> str:
+    """Return the name by which the rules know a word."""
+    if word == "query" and after == "(":
+        return ""  # a call, not the query of a URL
+    if word == "params":
+        return "query"
+    return re.sub(r"(?i)^(?:set|add)_?(?:header|cookie)$", "headers.set", word)
+
+
+def _ends_expression(token: re.Match[str], before: str, bracket: str, *, is_code: bool) -> bool:
+    """Return whether the names before a symbol no longer apply after it."""
+    symbol = token[0]
+    if symbol == ",":
+        follows_name = before[-2:] in ("('", '("')  # a name and then its value
+        is_unpacking = is_code and (not bracket or _TARGETS.match(token.string, token.end()))
+        return not (follows_name or is_unpacking)
+    if symbol in (",;" if is_code else ",;<>\n"):
+        return True
+    continuations = "=+\\:" if bracket else "=+\\"
+    return symbol == "\n" and bracket in ("", "{") and before[-1] not in continuations
 
 
 def _in_assignments(text: str, place: str) -> Iterator[Hidden]:
     """Examine the unquoted values of forms, queries, XML, YAML, headers and logs."""
+    if place.startswith(CODE):
+        return
     position = 0
-    for match in () if place.startswith(CODE) else _ASSIGNED.finditer(text):
+    for match in _ASSIGNED.finditer(text):
         name = match["name"] or "url"
         is_in_url = match["query"] or not match["name"]
-        group = ".query" if is_in_url else "" if match["option"] is None else ".headers"
+        if is_in_url:
+            group = ".query"
+        elif match["option"] is not None:
+            group = ".headers"
+        else:
+            group = ""
         if match.end() >= position and rule_of(own := f"{root_of(place)}{group}.{name}"):
             is_word = is_in_url and not (root_of(place) and rule_of(own) == "name")
             value = (_TO_END_OF_WORD if is_word else _TO_END_OF_LINE).match(text, match.end())
@@ -327,7 +387,9 @@ def _in_columns(text: str, place: str) -> Iterator[Hidden]:
 
 def _in_runs(text: str, place: str) -> Iterator[Hidden]:
     """Hide each run from its first piece that is not ordinary to its last one."""
-    for run in re.finditer(rf"\S{{{SHORTEST},}}", text) if place.startswith(TEXT) else ():
+    if not place.startswith(TEXT):
+        return
+    for run in re.finditer(rf"\S{{{SHORTEST},}}", text):
         pieces = _SYNTAX.split(run[0])
         odd = [i for i in range(0, len(pieces), 2) if not is_ordinary(pieces[i].replace("\0", "/"))]
         if odd:

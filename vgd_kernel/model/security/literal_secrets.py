@@ -168,12 +168,7 @@ def with_values(
     Those named in ``exact`` are also escaped in URLs, SQL, templates and typed JSON. The others
     were cut out of such text, so they are put back as they were written.
     """
-    languages = {}
-    for key, field in kind.model_fields.items() if kind else ():
-        extra: Any = field.json_schema_extra
-        language = extra.get("x-vgd", {}).get("language", "") if isinstance(extra, dict) else ""
-        language = str(entry.get(language[1:]) or "javascript") if language[:1] == "=" else language
-        languages[field.alias or key] = language
+    languages = _field_languages(entry, kind) if kind else {}
 
     def written(row: Any, key: str, match: re.Match[str]) -> str:
         if not (value := look_up(match[1])):
@@ -183,7 +178,12 @@ def with_values(
             return _in_literal(match, value, language) if language != "sql" else str(value)
         types = [row.get(k) for k in (f"{key}Type", f"{key}t", "type", "output") if key]
         is_json = "json" in types or _JSON_START.match(match.string)
-        data = "jsonata" if "jsonata" in types else "json" if is_json else ""
+        if "jsonata" in types:
+            data = "jsonata"
+        elif is_json:
+            data = "json"
+        else:
+            data = ""
         text = _in_literal(match, _for_url(match, value), language if language in _TOKENS else data)
         is_template = language == "mustache" and row.get("syntax") != "plain"
         return _VERBATIM % text if is_template and "{" in text else text
@@ -206,8 +206,21 @@ def _for_url(reference: re.Match[str], value: str) -> str:
     return percent_encode(value, safe=PATH_CHARACTERS) if _URL_PATH.search(marked) else value
 
 
+def _field_languages(entry: Entry, kind: type[Node]) -> dict[str, str]:
+    """Return the language of each field of a node, which is empty unless it holds code."""
+    languages = {}
+    for key, field in kind.model_fields.items():
+        extra: Any = field.json_schema_extra
+        language = extra.get("x-vgd", {}).get("language", "") if isinstance(extra, dict) else ""
+        language = str(entry.get(language[1:]) or "javascript") if language[:1] == "=" else language
+        languages[field.alias or key] = language
+    return languages
+
+
 def _in_literal(reference: re.Match[str], value: str, language: str) -> str:
-    for token in re.finditer(_TOKENS[language], reference.string) if language in _TOKENS else ():
+    if language not in _TOKENS:
+        return value
+    for token in re.finditer(_TOKENS[language], reference.string):
         if (quote := token["quote"]) and token.start() < reference.start() < token.end():
             if language == "sql":
                 return value.replace(quote, quote * 2)
@@ -217,7 +230,10 @@ def _in_literal(reference: re.Match[str], value: str, language: str) -> str:
 
 
 def _escaped(prefix: str, quote: str, value: str) -> str:
-    text = re.sub(rf"[\\{quote[0]}]" + r"|\$(?=\{)" * (quote == "`"), r"\\\g<0>", value)
+    special = rf"[\\{quote[0]}]"
+    if quote == "`":
+        special += r"|\$(?=\{)"  # it would start a placeholder of a template literal
+    text = re.sub(special, r"\\\g<0>", value)
     text = re.sub(r"[\0-\x1f]" if quote in "'\"" else r"\r", lambda m: json.dumps(m[0])[1:-1], text)
     if "r" in prefix.lower() and text != value:  # a raw string has no escapes, so interrupt it
         text = f"{quote} {re.sub('[rR]', '', prefix)}{quote}{text}{quote} {prefix}{quote}"

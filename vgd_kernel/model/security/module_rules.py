@@ -93,5 +93,10 @@ def _compares(numbers: tuple[int, ...], operator: str, text: str) -> bool:
         first_nonzero = next((place for place, part in enumerate(bound, 1) if part), len(bound))
         fixed = 2 if operator == "~" else first_nonzero
         return own >= bound and own[:fixed] == bound[:fixed]
-    sign = "=" if own == bound else "<" if own < bound else ">"
+    if own == bound:
+        sign = "="
+    elif own < bound:
+        sign = "<"
+    else:
+        sign = ">"
     return sign in (operator or "=")

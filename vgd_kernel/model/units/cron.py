@@ -138,7 +138,9 @@ class Days:
             days.add(length)
         if self.last_weekday:
             days.add(_nearest(length, before, length))
-        for day in range(1, length + 1) if self.weekdays or self.nth or self.last else ():
+        if not (self.weekdays or self.nth or self.last):
+            return days
+        for day in range(1, length + 1):
             weekday = (before + day) % 7
             if (
                 weekday in self.weekdays
@@ -153,7 +155,11 @@ def _nearest(day: int, before: int, length: int) -> int:
     """Return the weekday (Monday to Friday) of the same month that is nearest to a day."""
     weekday = (before + day) % 7
     moved = day + {0: 1, 6: -1}.get(weekday, 0)
-    return moved + (3 if moved < 1 else -3 if moved > length else 0)
+    if moved < 1:
+        return moved + 3  # the month starts on a Saturday, so take the Monday
+    if moved > length:
+        return moved - 3  # the month ends on a Sunday, so take the Friday
+    return moved
 
 
 def read_numbers(field: CronField, text: str) -> set[int]:

@@ -249,7 +249,12 @@ def read(value: Any, key: Any) -> Any:
             return len(value)
         if type(value) is ArrayValue and key in value.named:
             return value.named[key]
-        index = key if type(key) is int else int(key) if _is_index(key) else -1
+        if type(key) is int:
+            index = key
+        elif _is_index(key):
+            index = int(key)
+        else:
+            return UNDEFINED
         return value[index] if 0 <= index < len(value) else UNDEFINED
     return UNDEFINED
 

@@ -73,7 +73,9 @@ def to_line(value: Any) -> str:
 
 def number_name(value: float) -> str:
     """Return the name of NaN or an infinity."""
-    return "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
+    if math.isnan(value):
+        return "NaN"
+    return "Infinity" if value > 0 else "-Infinity"
 
 
 def from_jsonable(value: Any) -> Any:

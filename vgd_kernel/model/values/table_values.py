@@ -139,7 +139,9 @@ def spelled_number(value: Any) -> Any:
     """Return an infinity as text and NaN as None, since JSON has neither; else the value."""
     if not isinstance(value, float) or math.isfinite(value):
         return value
-    return None if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
+    if math.isnan(value):
+        return None
+    return "Infinity" if value > 0 else "-Infinity"
 
 
 def native_list(value: Any) -> Any:
@@ -173,15 +175,18 @@ def json_losses(name: Any, array: Any) -> list[str]:
     for part in parts:
         if (kind := str(part.type)).startswith(("struct", "map")):
             parts += part.flatten() if kind.startswith("struct") else [part.values]
-            forms += ["maps as lists of pairs"] * kind.startswith("map")
+            if kind.startswith("map"):
+                forms.append("maps as lists of pairs")
         elif part.type.num_fields:
             parts.append(part.flatten())
         elif kind in ("float", "double") and not all(map(math.isfinite, part.drop_null().tolist())):
             forms.append("no numbers for NaN or infinity")
         elif not re.match(r"null|bool|u?int|double|dict|\w*(float|string)", kind):
             forms.append(f"{kind} as text")
+    if not forms:
+        return []
     lost = " and ".join(dict.fromkeys(forms))
-    return [f'Column "{name}" was written as JSON, with {lost}. Parquet keeps them.'] * bool(lost)
+    return [f'Column "{name}" was written as JSON, with {lost}. Parquet keeps them.']
 
 
 def type_name(column: Any) -> str:
