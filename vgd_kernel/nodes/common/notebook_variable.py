@@ -107,4 +107,6 @@ def _describe(value: Any) -> str:
     if not hasattr(value, "columns") or len(getattr(value, "shape", ())) != 2:
         return type(value).__name__
     rows, columns = value.shape
-    return f"{rows:,} row{'s' * (rows != 1)}, {columns:,} column{'s' * (columns != 1)}"
+    height = "1 row" if rows == 1 else f"{rows:,} rows"
+    width = "1 column" if columns == 1 else f"{columns:,} columns"
+    return f"{height}, {width}"

@@ -411,7 +411,9 @@ _BINARY: dict[str, Compare] = {
 def previous_value(ctx: Context) -> Any:
     """Return the previous message's value, or null before the first message."""
     held = ctx.state.get("previous")
-    return None if held is None else held[0] if held else UNDEFINED
+    if held is None:
+        return None
+    return held[0] if held else UNDEFINED
 
 
 def keep_previous(ctx: Context, value: Any) -> None:

@@ -377,7 +377,12 @@ class ExpressResponse(ResponseBuilder):
     def append(self, name: str, value: Any) -> None:
         """Add a value to a header."""
         known, more = self.get(name), value if isinstance(value, list) else [value]
-        before = [] if known is None else known if isinstance(known, list) else [known]
+        if known is None:
+            before = []
+        elif isinstance(known, list):
+            before = known
+        else:
+            before = [known]
         self.set(name, [*before, *more] if before or isinstance(value, list) else value)
 
     def set_cookie(self, name: str, value: Any, options: Any = None) -> None:

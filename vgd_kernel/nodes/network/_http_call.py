@@ -120,8 +120,11 @@ def with_query(url: str, payload: Any) -> str:
     """
     if isinstance(payload, (str, bool)) or is_number(payload):
         raise FlowError("Invalid payload")
-    joint = "?" if "?" not in url else "" if url.endswith("?") else "&"
-    return url + joint + query_string(payload)
+    if "?" not in url:
+        url += "?"
+    elif not url.endswith("?"):
+        url += "&"
+    return url + query_string(payload)
 
 
 def get_body(payload: Any) -> bytes | None:
@@ -203,18 +206,21 @@ def take_cookies(headers: dict[str, Any], msg: Message) -> dict[str, str]:
                 cookies.setdefault(key.strip(), value.strip())
     if isinstance(extra, (str, list)):
         extra = {str(index): item for index, item in enumerate(extra)}
-    for key, value in extra.items() if isinstance(extra, dict) else ():
-        options = value if isinstance(value, dict) else {"value": value}
-        if options.get("value") is not None:
-            text = to_text(options["value"])
-            cookies[key] = text if options.get("encode") is False else _component(text)
+    if isinstance(extra, dict):
+        for key, value in extra.items():
+            options = value if isinstance(value, dict) else {"value": value}
+            if options.get("value") is not None:
+                text = to_text(options["value"])
+                cookies[key] = text if options.get("encode") is False else _component(text)
     return cookies
 
 
 def response_cookies(lines: Any) -> dict[str, dict[str, str]]:
     """Return the cookies of ``set-cookie`` lines, by name, with their attributes."""
+    if not isinstance(lines, list):
+        return {}
     cookies = {}
-    for line in lines if isinstance(lines, list) else ():
+    for line in lines:
         parts = [part.strip().partition("=") for part in to_text(line).split(";")]
         name, equal, value = parts[0]
         if equal and name:

@@ -441,10 +441,9 @@ def message_of(values: Mapping[str, Any], name: str) -> MqttMessage | None:
     if not topic:
         return None
     properties = values.get(f"{name}Msg")
-    named = {
-        _SHORT_NAMES.get(str(key), str(key)): value
-        for key, value in (properties.items() if isinstance(properties, Mapping) else ())
-    }
+    named = {}
+    if isinstance(properties, Mapping):
+        named = {_SHORT_NAMES.get(str(key), str(key)): value for key, value in properties.items()}
     qos = to_number(values.get(f"{name}Qos") or 0)
     return MqttMessage(
         str(topic),

@@ -306,8 +306,9 @@ class Requester:
         headers: dict[str, Any] = {}
         drop_unchanged(msg)
         msg_headers = msg.get("headers")
-        for name, value in msg_headers.items() if isinstance(msg_headers, dict) else ():
-            update(headers, name, value)
+        if isinstance(msg_headers, dict):
+            for name, value in msg_headers.items():
+                update(headers, name, value)
         for header in self._config.headers:
             name, value = header.read(self._ctx, msg)
             if name:

@@ -88,9 +88,10 @@ class HttpResponseNode(Node):
             for name, value in self.headers.items():
                 builder.set(name, value)
             msg_headers = msg.get("headers")
-            for name, value in msg_headers.items() if isinstance(msg_headers, dict) else ():
-                if name not in self.headers:
-                    builder.set(name, value)
+            if isinstance(msg_headers, dict):
+                for name, value in msg_headers.items():
+                    if name not in self.headers:
+                        builder.set(name, value)
             set_cookies(builder, msg.get("cookies"))
             builder.status = own_status or _status(msg.get("statusCode", "")) or 200
             if not 100 <= builder.status <= 999:

@@ -139,7 +139,9 @@ def _described(keyword: str, limit: Any, error: Any) -> tuple[dict[str, Any], st
 def _dependency(limit: Any, instance: Any, message: str) -> tuple[dict[str, Any], str]:
     """Return ajv's parameters and message for a missing dependent property."""
     for name, needed in limit.items():
-        for missing in needed if isinstance(needed, list) and name in instance else ():
+        if not isinstance(needed, list) or name not in instance:
+            continue
+        for missing in needed:
             if missing not in instance and message == f"{missing!r} is a dependency of {name!r}":
                 count, names = len(needed), ", ".join(needed)
                 what = "property" if count == 1 else "properties"

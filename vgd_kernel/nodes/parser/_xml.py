@@ -272,7 +272,9 @@ class XmlWriter:
 
     def _entry(self, element: _Element, key: str, child: Any) -> None:
         if key == self._options["attrkey"]:
-            for name, value in child.items() if isinstance(child, Mapping) else ():
+            if not isinstance(child, Mapping):
+                return
+            for name, value in child.items():
                 if value is not None and value is not UNDEFINED:
                     element.attributes[_Element(to_text(name)).name] = _attribute(to_text(value))
         elif key == self._options["charkey"]:

@@ -145,7 +145,8 @@ class Xml(Node):
 def merged(defaults: Mapping[str, Any], own: Any) -> dict[str, Any]:
     """Return the defaults overridden by a message's options. Unknown options are ignored."""
     options = dict(defaults)
-    for key, value in own.items() if isinstance(own, Mapping) else ():
-        if key in defaults:
-            options[key] = truthy(value) if isinstance(defaults[key], bool) else value
+    if isinstance(own, Mapping):
+        for key, value in own.items():
+            if key in defaults:
+                options[key] = truthy(value) if isinstance(defaults[key], bool) else value
     return options

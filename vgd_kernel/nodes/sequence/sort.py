@@ -205,8 +205,9 @@ class SequenceSorter:
         try:
             result = self._order(group)
         except ExpressionError:
-            for held in group[:-1] if self._completes_all else ():
-                self._ctx.done(held)
+            if self._completes_all:
+                for held in group[:-1]:
+                    self._ctx.done(held)
             raise
         for index, held in enumerate(result):
             held["parts"]["index"] = index

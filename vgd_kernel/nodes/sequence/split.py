@@ -166,8 +166,9 @@ class Split(Node):
 
         def receive(msg: Message) -> None:
             value = native_list(whole := get(msg))
-            for text, level in row_losses(whole, reported) if value is not whole else ():
-                ctx.log(text, level=level)
+            if value is not whole:
+                for text, level in row_losses(whole, reported):
+                    ctx.log(text, level=level)
             if value is UNDEFINED:
                 return
             msg["parts"] = {"parts": msg["parts"]} if "parts" in msg else {}
@@ -229,8 +230,9 @@ class Splitter:
         self._rest_text = ""
         self._rest_bytes = b""
         self._waiting: list[Message] = []
-        for piece in ctx.keep(self._held) if stream else ():
-            self._index, self._rest_text, self._rest_bytes = piece
+        if stream:
+            for piece in ctx.keep(self._held):
+                self._index, self._rest_text, self._rest_bytes = piece
 
     def _held(self) -> list[list[Any]]:
         """Return the position in the stream, and what follows its last separator."""

@@ -89,8 +89,9 @@ class Watch(Node):
             try:
                 if absent is None or absent:  # a path that is deleted later is a change
                     now_absent = await asyncio.to_thread(missing)
-                    for path in now_absent if absent is None else ():
-                        ctx.error(f"Error: {path} does not exist.", {"payload": ""})
+                    if absent is None:
+                        for path in now_absent:
+                            ctx.error(f"Error: {path} does not exist.", {"payload": ""})
                     absent = [path for path in now_absent if absent is None or path in absent]
                 state, events = await asyncio.to_thread(compare, state)
                 if absent:

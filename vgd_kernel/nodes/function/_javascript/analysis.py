@@ -131,9 +131,10 @@ class Needs:
         levels = [(parents.count("."), key) for parents, key in self._above]
         if not levels and self.scopes.get("flow", ()) is None:  # a computed key may write there
             yield "flow", 1, set()
-        for level in range(1, max(levels)[0] + 1) if levels and "flow" in self.scopes else ():
-            above = {key for depth, key in levels if depth == level}
-            yield "flow", level, None if "" in above else above
+        if levels and "flow" in self.scopes:
+            for level in range(1, max(levels)[0] + 1):
+                above = {key for depth, key in levels if depth == level}
+                yield "flow", level, None if "" in above else above
 
 
 def without_comments(source: str) -> str:

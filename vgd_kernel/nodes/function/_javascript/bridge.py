@@ -176,10 +176,43 @@ class Bridge:
             return {"$vgd": "b", "v": b2a_base64(value, newline=False).decode("ascii")}
         if (own := native_value(value)) is not value:
             return self._packed(own, counts, ids)
-        if isinstance(value, datetime.datetime):
-            return {"$vgd": "d", "v": to_milliseconds(value)}
         if value is UNDEFINED:
             return None
+        is_plain = type(value) in (dict, list)
+        if not is_plain and (special := self._packed_special(value, counts, ids)):
+            return special
+        # Containers are packed here, since another call per level would lower the nesting limit.
+        if id(value) in ids:
+            return {"$vgd": "r", "i": ids[id(value)]}
+        shared = counts.get(id(value), 0) > 1
+        if shared:
+            ids[id(value)] = len(ids)
+        if isinstance(value, ObjectValue):
+            pack = partial(self._packed, counts=counts, ids=ids)
+            return packed_object(value, ids.get(id(value)), pack, self.lent)
+        packed: Any
+        if isinstance(value, (dict, ArrayValue)):
+            properties = value.properties() if isinstance(value, ArrayValue) else value
+            packed = {
+                str(key): {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
+                for key, item in properties.items()
+            }
+            if isinstance(value, ArrayValue):
+                return {"$vgd": "a", "i": ids.get(id(value)), "v": packed, "n": len(value)}
+        else:
+            packed = [
+                {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
+                for item in value
+            ]
+        is_wrapped = shared or (isinstance(value, dict) and "$vgd" in value)
+        return {"$vgd": "o", "i": ids.get(id(value)), "v": packed} if is_wrapped else packed
+
+    def _packed_special(
+        self, value: Any, counts: Mapping[int, int], ids: dict[int, int]
+    ) -> dict[str, Any] | None:
+        """Pack a date, an error, a request or a handle. Return None for any other container."""
+        if isinstance(value, datetime.datetime):
+            return {"$vgd": "d", "v": to_milliseconds(value)}
         if isinstance(value, ErrorValue):
             held = {key: self._packed(item, counts, ids) for key, item in value.items()}
             is_own = value.lent is not None and value.lent in self.lent
@@ -198,32 +231,7 @@ class Bridge:
         if not isinstance(value, (dict, list, tuple)):
             is_table = hasattr(type(value), "itertuples")
             return {"$vgd": "h", "v": self._keep(value)} | ({"t": 1} if is_table else {})
-        if id(value) in ids:
-            return {"$vgd": "r", "i": ids[id(value)]}
-        if isinstance(value, ObjectValue):
-            if counts.get(id(value), 0) > 1:
-                ids[id(value)] = len(ids)
-            pack = partial(self._packed, counts=counts, ids=ids)
-            return packed_object(value, ids.get(id(value)), pack, self.lent)
-        shared = counts.get(id(value), 0) > 1
-        if shared:
-            ids[id(value)] = len(ids)
-        packed: Any
-        if isinstance(value, (dict, ArrayValue)):
-            properties = value.properties() if isinstance(value, ArrayValue) else value
-            packed = {
-                str(key): {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
-                for key, item in properties.items()
-            }
-            if isinstance(value, ArrayValue):
-                return {"$vgd": "a", "i": ids.get(id(value)), "v": packed, "n": len(value)}
-        else:
-            packed = [
-                {"$vgd": "u"} if item is UNDEFINED else self._packed(item, counts, ids)
-                for item in value
-            ]
-        is_wrapped = shared or (isinstance(value, dict) and "$vgd" in value)
-        return {"$vgd": "o", "i": ids.get(id(value)), "v": packed} if is_wrapped else packed
+        return None
 
     def _keep(self, value: Any) -> int:
         """Return a handle for an object. HTTP responses are held only until they are sent."""
@@ -265,12 +273,8 @@ class Bridge:
         if not isinstance(value, dict):
             return value
         match value.get("$vgd"):
-            case "b":
-                return a2b_base64(value["v"])
-            case "d":
-                return utc_datetime((value["v"] or 0) / 1000)
-            case "n":
-                return whole(number) if (number := float(value["v"])) else number
+            case "b" | "d" | "i" | "n":
+                return _revived_scalar(value["$vgd"], value["v"])
             case "h":
                 handle = value["v"]
                 return self._handles.get(handle) if handle >= 0 else self._responses.get(handle)
@@ -293,8 +297,6 @@ class Bridge:
                 return merged(
                     self.originals[value["i"]], self._revived(value["v"], known), value["x"]
                 )
-            case "i":
-                return BigInt(value["v"])
             case "l":
                 kind = FunctionValue if value["k"] == "function" else SymbolValue
                 return self.borrow(kind, value["i"], value["d"])
@@ -325,6 +327,18 @@ class Bridge:
         elif scope != "node":
             self.isolate.lossy.add(key)
             self.isolate.sidecar_keys.add((scope, key))
+
+
+def _revived_scalar(kind: str, value: Any) -> Any:
+    """Return the bytes, date, BigInt or special number that a packed value stands for."""
+    if kind == "b":
+        return a2b_base64(value)
+    if kind == "d":
+        return utc_datetime((value or 0) / 1000)
+    if kind == "i":
+        return BigInt(value)
+    number = float(value)
+    return whole(number) if number else number  # an integer would lose the sign of -0
 
 
 def _payload_source(part: Message, msg: Message) -> dict[str, Any]:

@@ -283,14 +283,15 @@ def without_types(config: Function, service: FindService) -> Function:
 def script_problems(config: Function, service: FindService) -> Iterator[tuple[str, Exception]]:
     """Yield (field, error) for each problem that prevents the code from starting."""
     codes = {}
-    for name in CODES if config.language == "typescript" else ():
-        try:
-            codes[name] = _stripped(getattr(config, name), service)
-        except ExpressionError as error:
-            codes[name] = ""
-            yield name, error
-        except PlatformError:  # reported when the node starts
-            return
+    if config.language == "typescript":
+        for name in CODES:
+            try:
+                codes[name] = _stripped(getattr(config, name), service)
+            except ExpressionError as error:
+                codes[name] = ""
+                yield name, error
+            except PlatformError:  # reported when the node starts
+                return
     yield from problems(config.model_copy(update=codes) if codes else config, service)
 
 

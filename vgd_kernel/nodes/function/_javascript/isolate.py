@@ -102,8 +102,9 @@ class _Work:
 
     def release(self) -> None:
         self._users -= 1
-        for release in () if self._users else self._holds:
-            release()
+        if not self._users:
+            for release in self._holds:
+                release()
 
 
 class JavaScriptFunction:
@@ -320,8 +321,9 @@ class JavaScriptFunction:
             self._hand_over(batch, self._twin_of)
         elif self._outlasts and (holds := [*filter(None, map(self._ctx.hold, batch))]):
             work = _Work(holds)
-            for token in tokens if self._waits else ():
-                self._awaited[token] = work.retain()
+            if self._waits:
+                for token in tokens:
+                    self._awaited[token] = work.retain()
             self._run_for_inputs(work, partial(self._call, run, text))
         else:
             self._call(run, text)
@@ -753,8 +755,12 @@ class LinkCalls:
         self._ctx.on_link_return(self._on_return)
 
     def ask(self, kind: str, number: int, *rest: Any) -> None:
-        begin = self._begin if kind == "k" else self._evaluate if kind == "j" else self._commit
-        begin(number, *rest)
+        if kind == "k":
+            self._begin(number, *rest)
+        elif kind == "j":
+            self._evaluate(number, *rest)
+        else:
+            self._commit(number, *rest)
 
     def _commit(self, number: int, places: list[tuple[Scope, str]]) -> None:
         """Answer when values of the store ``replicated`` are committed."""

@@ -192,8 +192,9 @@ class ScopeMirror:
 
     def _note_handover(self, key: Any) -> None:
         before_s, self._handover_s[key] = self._handover_s.get(key, -math.inf), monotonic()
-        for replica in self.replicas if self._handover_s[key] - before_s < CONTENDED_S else ():
-            replica.engine.contend(key)
+        if self._handover_s[key] - before_s < CONTENDED_S:
+            for replica in self.replicas:
+                replica.engine.contend(key)
 
     def _references(self, key: Any) -> References:
         if key not in self.references:
@@ -257,7 +258,9 @@ class ScopeMirror:
     def _write_held(self, key: Any, path: paths.Path, value: Any) -> None:
         """Repeat a write to the leading engine in the parts that Python code holds."""
         references = self.references.get(key)
-        for outer in references.around(tuple(map(str, path[:-1]))) if references else ():
+        if not references:
+            return
+        for outer in references.around(tuple(map(str, path[:-1]))):
             reference = self.references[key].by_path[outer]
             paths.set(reference.value, path[len(outer) :], value)
             reference.take_change()

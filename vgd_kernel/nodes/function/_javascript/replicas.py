@@ -447,8 +447,9 @@ class NodeContexts:
             replica.refresh(keys)
             if self._lists_keys:
                 replica.refresh_order()
-        for replica in self._engine.linking if self._uses else ():
-            replica.refresh_linked()
+        if self._uses:
+            for replica in self._engine.linking:
+                replica.refresh_linked()
         if self._seed and (current := fingerprint(self._seed)) != self._seed_fingerprint:
             self._seed_fingerprint = current
             self._engine.queue(0, node, "seed", self._engine.text_of(self._seed))
