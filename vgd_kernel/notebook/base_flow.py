@@ -1185,7 +1185,9 @@ def _with_pin(entry: Mapping[str, Any], pin: dict[str, Any] | None) -> dict[str,
 
 
 def _messages(output: Any) -> list[Message]:
-    messages = [] if output is None else output if isinstance(output, list) else [output]
+    if output is None:
+        return []
+    messages = output if isinstance(output, list) else [output]
     if not all(isinstance(msg, dict) for msg in messages):
         raise FlowError(
             "Each item of outputs must be a message (a dict), a list of messages, or None. For "

@@ -297,8 +297,9 @@ class CanvasBackend:
         def send() -> None:
             if part == "this":
                 engine.inject(node, message)
-            for start in starts if part == "to" else ():
-                engine.inject(start, dict(begin))
+            elif part == "to":
+                for start in starts:
+                    engine.inject(start, dict(begin))
 
         asyncio.run_coroutine_threadsafe(try_node(engine, node, send), engine_loop().loop)
 

@@ -220,9 +220,10 @@ def _sources(functions: Sequence[CellFunction]) -> dict[str, list[str]]:
     for function in functions:
         if function.whole:
             sources[function.name] = [above]
+        elif function.inputs or not function.results:
+            sources[function.name] = [START, *function.results]
         else:
-            begins = function.inputs or not function.results
-            sources[function.name] = [START] * bool(begins) + list(function.results)
+            sources[function.name] = list(function.results)
         above = function.name
     return sources
 
@@ -237,7 +238,8 @@ def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, name
     """
     if function.whole:
         body = [f"msg = {_call(function, WHOLE)}"]
-        body += ["if msg is not None:", f'    msg["topic"] = "{function.name}"'] * named
+        if named:
+            body += ["if msg is not None:", f'    msg["topic"] = "{function.name}"']
     else:
         values = 'msg["payload"]' if not joined else "found"
         alone = not joined and (function.results or len(inputs) == 1)
@@ -248,7 +250,9 @@ def code_of(function: CellFunction, inputs: Sequence[str], *, joined: bool, name
         body = _joining(function, inputs) if joined else []
         body += [f"value = {_call(function, arguments)}", "if value is None:", "    return None"]
         body += [f'msg |= {{"payload": value, "topic": "{function.name}"}}']
-    head = f"{'async ' * function.waits}def {HANDLE}({WHOLE}):"
+    head = f"def {HANDLE}({WHOLE}):"
+    if function.waits:
+        head = f"async {head}"
     lines = textwrap.indent("\n".join([*body, f"return {WHOLE}"]), "    ")
     return f"{function.source}\n\n\n{head}\n{lines}\n"
 

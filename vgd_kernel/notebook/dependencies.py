@@ -86,16 +86,22 @@ def _differs(code: ast.expr, value: Any, function: FunctionType) -> bool:
     return isinstance(code, ast.Name) and now is not value
 
 
+def _class_assignments(definition: ast.ClassDef) -> dict[str, ast.expr | None]:
+    """Return the expression that the body of a class assigns to each attribute."""
+    written: dict[str, ast.expr | None] = {}
+    for statement in definition.body:
+        if isinstance(statement, ast.Assign | ast.AnnAssign):
+            targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
+            written |= dict.fromkeys(map(ast.unparse, targets), statement.value)
+    return written
+
+
 def later_assignments(source: str, value: Any) -> Iterator[tuple[str, Any]]:
     """Yield the literal attributes that were set or changed after a definition, with values."""
     definition = parse_python(source).body[0]
     if type(value) not in (type, FunctionType):
         return
-    written: dict[str, ast.expr | None] = {}
-    for statement in definition.body if isinstance(definition, ast.ClassDef) else ():
-        if isinstance(statement, ast.Assign | ast.AnnAssign):
-            targets = statement.targets if isinstance(statement, ast.Assign) else [statement.target]
-            written |= dict.fromkeys(map(ast.unparse, targets), statement.value)
+    written = _class_assignments(definition) if isinstance(definition, ast.ClassDef) else {}
     for name, now in vars(value).items():
         if name.startswith("_") or not name.isidentifier() or not _is_literal(now):
             continue
@@ -176,7 +182,8 @@ class Dependencies:
         """Like `take`, for the names that a definition uses."""
         names = used_by(source) | {name for name in queried_by(source) if name in namespace}
         self.take(names, namespace)
-        self._users += [source] * source.startswith(("def ", "async ", "class ", "@"))
+        if source.startswith(("def ", "async ", "class ", "@")):
+            self._users.append(source)
 
     def text(self) -> str:
         """Return the code; empty when nothing is needed."""
@@ -327,8 +334,10 @@ def source_of(value: Any) -> str | None:
         return textwrap.dedent(inspect.getsource(value))
     except (OSError, TypeError):
         pass
+    if not isinstance(value, type):
+        return None
     # `inspect` finds no file for a notebook's classes, but linecache has each cell's source.
-    for file in reversed(linecache.cache) if isinstance(value, type) else ():
+    for file in reversed(linecache.cache):
         text = "".join(linecache.getlines(file))
         if f"class {value.__name__}" not in text:
             continue
@@ -465,7 +474,8 @@ class Literals:
         else:
             pairs = (f"{self._text(k, depth)}: {self._column(v, depth)}" for k, v in value.items())
             text = f"{own}.DataFrame({_enclosed('{', pairs, '}')})"
-            text += f".rename_axis(columns={name})" * (name != "None")
+            if name != "None":
+                text += f".rename_axis(columns={name})"
         if index.names != [None] or index.tolist() != [*range(len(index))]:
             levels = [self._column(index.get_level_values(i), depth) for i in range(index.nlevels)]
             labels = f"{own}.MultiIndex.from_arrays([{', '.join(levels)}])"

@@ -202,9 +202,10 @@ class LiveRun(ExtendedRun):
             inspector.prepare(run)
             run.observe_errors(keep_error)
 
-        inspector.retention.policy = (
-            "first" if keep_data is None else "all" if keep_data else "none"
-        )
+        if keep_data is None:
+            inspector.retention.policy = "first"
+        else:
+            inspector.retention.policy = "all" if keep_data else "none"
         # Unchanged notebooks are reused upstream of a node, but run again from that node on.
         resumed = {RESUMED_SINCE: "0" if part[0] == "to" else "inf"} if part else {}
         memory = inspector.steps
@@ -731,7 +732,9 @@ class LiveRun(ExtendedRun):
         self._start_first_steps()
         if not (self._running and to_seconds(timeout_s)) or self._wait_for_results(timeout_s):
             return engine_loop().call(read)
-        deadline_s = time.monotonic() + _FIRST_VALUE_WAIT_S * (timeout_s == IDLE_WAIT_S)
+        deadline_s = time.monotonic()
+        if timeout_s == IDLE_WAIT_S:
+            deadline_s += _FIRST_VALUE_WAIT_S
         advice = "Pass a larger timeout_s, or call run.wait(None) first."
         had_value = has_value(engine_loop().call(read))
         with Progress(self._run.options.name or "flow", unit="messages") as show:
@@ -967,8 +970,9 @@ class LiveRun(ExtendedRun):
         left_out = sum(problem.severity == "error" for problem in self._run.problems)
         more = f"; {left_out} skipped, see flow.check()" if left_out else ""
         more += f". {warned}" if (warned := self._step_warnings()) else ""
-        counts = f"{received} message{'s' * (received != 1)}, {errors} error{'s' * (errors != 1)}"
-        return f"<LiveRun {name} {state}: {counts}{more}>"
+        messages = "1 message" if received == 1 else f"{received} messages"
+        failures = "1 error" if errors == 1 else f"{errors} errors"
+        return f"<LiveRun {name} {state}: {messages}, {failures}{more}>"
 
     def _ipython_display_(self) -> None:
         """Show the card, and update it whenever the verdict changes."""

@@ -355,18 +355,24 @@ def _resolve(
         elif refers_to == "variable" and not isinstance(value, str):
             arguments[name] = flow._variables.bind(value)
         elif refers_to == "function" and not isinstance(value, str):
-            is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
-            raw = flow._raw(value, {}) if is_code else {}
-            if raw.get("type") == "python" and "python code" in signature.cls.spec.roles:
-                raw = signature.defaults | {k: v for k, v in raw.items() if k in signature.defaults}
-            elif raw.get("type") != flow._type_name(signature.cls):
-                raise NodeArgumentError(
-                    f"The {name} of {signature.method}() cannot be {literal(value):.60}. Pass "
-                    "source code, or pass a function to python()."
-                )
+            equivalent = _function_arguments(flow, signature, name, value)
             del arguments[name]
-            for key, each in (signature.arguments(raw) or {}).items():
+            for key, each in equivalent.items():
                 arguments.setdefault(key, each)
+
+
+def _function_arguments(flow: Flow, signature: Signature, name: str, value: Any) -> dict[str, Any]:
+    """Return the arguments that stand for a function which was passed instead of source code."""
+    is_code = not isinstance(value, Symbol | int | float | list | dict | os.PathLike)
+    raw = flow._raw(value, {}) if is_code else {}
+    if raw.get("type") == "python" and "python code" in signature.cls.spec.roles:
+        raw = signature.defaults | {k: v for k, v in raw.items() if k in signature.defaults}
+    elif raw.get("type") != flow._type_name(signature.cls):
+        raise NodeArgumentError(
+            f"The {name} of {signature.method}() cannot be {literal(value):.60}. Pass "
+            "source code, or pass a function to python()."
+        )
+    return signature.arguments(raw) or {}
 
 
 def _config_id(flow: Flow, type: str, value: Any) -> str:
@@ -378,10 +384,11 @@ def _config_id(flow: Flow, type: str, value: Any) -> str:
         if (actual := flow.entry(value.id)["type"]) != type:
             raise NodeArgumentError(f'Node "{value.id}" is of type "{actual}"; use a "{type}".')
         return value.id
-    for key in ("id", "name"):
-        for entry in existing if isinstance(value, str) else ():
-            if entry.get(key) == value:
-                return str(entry["id"])
+    if isinstance(value, str):
+        for key in ("id", "name"):
+            for entry in existing:
+                if entry.get(key) == value:
+                    return str(entry["id"])
     if flow.registry.get(type) is None:
         raise NodeArgumentError(f'The config node type "{type}" is not installed.')
     signature = signature_in(flow.registry, type)
@@ -391,9 +398,11 @@ def _config_id(flow: Flow, type: str, value: Any) -> str:
         arguments = signature.bind(() if value is True else (value,), {})
     _resolve(flow, signature, arguments, [])
     fields = signature.stored(arguments)
-    for entry in existing if "id" not in arguments else ():
-        if same(fields, {key: item for key, item in entry.items() if key not in ("id", "type")}):
-            return str(entry["id"])
+    if "id" not in arguments:
+        for entry in existing:
+            settings = {key: item for key, item in entry.items() if key not in ("id", "type")}
+            if same(fields, settings):
+                return str(entry["id"])
     return _add(flow, type, arguments, []).id
 
 

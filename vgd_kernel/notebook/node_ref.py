@@ -266,7 +266,9 @@ def check_names(cls: type[Node], fields: Collection[str]) -> None:
                 f"file. Pass it to {signature_of(cls).method}() or configure().",
                 stacklevel=4,
             )
-    for name in fields if builtin_type(cls) in SUGAR else ():
+    if builtin_type(cls) not in SUGAR:
+        return
+    for name in fields:
         parameter = None if name in known else signature_of(cls).parameters.get(name)
         if parameter and parameter.keys and name not in parameter.keys:
             method = signature_of(cls).method

@@ -138,8 +138,9 @@ def plan_update(
     onward = {id: {target for _, target in wires_of(entry)} for id, entry in entries.items()}
     senders: dict[str, set[str]] = {id: set() for id in entries}
     for source, targets in (*onward.items(), *links_of(flow).items()):
-        for target in senders.keys() & targets if source in entries else ():
-            senders[target].add(source)
+        if source in entries:
+            for target in senders.keys() & targets:
+                senders[target].add(source)
     pure = {id for id, entry in entries.items() if _is_pure(entry, registry)}
     outputs = {
         id: [] if id in stale else _retained_output(data, id)

@@ -145,7 +145,9 @@ class Arguments:
         if "#" in after:
             gap = slot.gap + after[after.index("#") :]
         elif is_last and "#" in slot.gap:
-            gap = slot.gap.rstrip(" \t") + after.rpartition("\n")[2] * ("\n" in after)
+            gap = slot.gap.rstrip(" \t")
+            if "\n" in after:
+                gap += after.rpartition("\n")[2]  # the indentation of the closing bracket
         else:
             gap = after if is_last else slot.gap
         if is_last:

@@ -122,7 +122,9 @@ def with_variables_resolved(
     entries = {entry["id"]: entry for entry in target}
     for step in (each for each in replay.steps if each.code and each.node in entries):
         signature, known = signature_of_step(replay, step), variables.known_values(replay, step)
-        for name, parameter in signature.parameters.items() if signature else ():
+        if not signature:
+            continue
+        for name, parameter in signature.parameters.items():
             if not parameter.respell:
                 continue
             key, entry = parameter.keys[0], entries[step.node]

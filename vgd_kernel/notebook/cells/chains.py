@@ -163,7 +163,9 @@ def _outer_comments(text: CellText, statement: ast.stmt) -> tuple[list[str], str
 def _with_comment(text: CellText, statement: ast.stmt) -> tuple[int, int]:
     start, end = text.span(statement)
     rest = text.source[end : text.line_end(end)]
-    return start, end + len(rest) * (rest.lstrip()[:1] in ("#", ""))
+    if rest.lstrip()[:1] in ("#", ""):
+        end += len(rest)
+    return start, end
 
 
 def _cut_out(text: CellText, start: int, end: int) -> Edit:
@@ -263,7 +265,9 @@ def own_lines(text: CellText, statement: ast.stmt, links: Sequence[ast.Call]) ->
     """Yield the edits that put some calls on separate lines, if their chain is multiline."""
     is_bracketed = text.span(statement)[1] > text.span(value_in(statement))[1]
     line_break = "\n" if is_bracketed else " \\\n"
-    for link in links if any(_line_starts(text, statement)) else ():
+    if not any(_line_starts(text, statement)):
+        return
+    for link in links:
         at = text.after(receiver_of(link))
         if text.indent(at) is None:
             yield Edit(at, at, line_break + _indent(text, statement))

@@ -158,7 +158,12 @@ def written_arguments(replay: Replay, step: Step) -> dict[str, list[Argument]]:
     values, star = Values(variables.known_values(replay, step)), signature.variadic("*")
     for index, each in enumerate(code.args):
         is_named = index < len(signature.positional) and not isinstance(each, ast.Starred)
-        name = signature.positional[index] if is_named else star.name if star else ""
+        if is_named:
+            name = signature.positional[index]
+        elif star:
+            name = star.name
+        else:
+            name = ""
         written.setdefault(name, []).append(each)
     for keyword in code.keywords:
         value: Any = ""
@@ -248,7 +253,8 @@ class _Node:
                 node, tag = editor.name(id, 0, scope), text.tag(call)
                 if arguments:
                     return f"{editor.draft.variable}.update{tag}({node}.id, {arguments})"
-                return f"{node}.{method}{tag}({'parameters={}' * is_tab * (method != 'set')})"
+                parameters = "parameters={}" if is_tab and method != "set" else ""
+                return f"{node}.{method}{tag}({parameters})"
 
             call, keys = Call(method), self.differences()
             fresh = editor.replay.fresh[id]
@@ -256,7 +262,7 @@ class _Node:
             if arguments:
                 return editor.append(code, after, keys.values())
             return editor.all(
-                lambda: editor.append(code, after, may_cause=("field",) * is_tab),
+                lambda: editor.append(code, after, may_cause=("field",) if is_tab else ()),
                 lambda: self._edit(call, list(keys)),
             )
 
@@ -339,7 +345,7 @@ class _Node:
             rows = [row for row in target_fields["env"] if row not in (before.get("env") or ())]
             values = {row["name"]: python_value(row["value"], row["type"]) for row in rows}
             code = self._editor.qualified(f"parameters={literal(values)}")
-            return [(written["parameters"], [code] * bool(values))]
+            return [(written["parameters"], [code] if values else [])]
         changes: Changes = []
         for key in keys:
             is_needed = key in target_fields and not same(
@@ -446,7 +452,9 @@ class _Node:
             by_position += [each] if is_next and value is not None else []
             if each in by_position:
                 is_last = each == by_position[-1] and not (star and star.name in written)
-                pieces = [code.partition("=")[2] for code in pieces] or ["None"] * (not is_last)
+                pieces = [code.partition("=")[2] for code in pieces]
+                if not pieces and not is_last:
+                    pieces = ["None"]  # keeps the later arguments in their positions
             changes.append((old, pieces))
         return changes
 

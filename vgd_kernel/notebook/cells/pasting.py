@@ -47,7 +47,9 @@ def keep_variables(editor: Editor, versions: Versions) -> str:
 
 def _originals(copy: Mapping[str, Any], versions: Versions) -> tuple[int, list[str]]:
     """Find the newest flow version with nodes like a pasted one, preferring the same name."""
-    for ignored in (NO_SETTINGS - {"name"}, NO_SETTINGS) if copy["type"] != "tab" else ():
+    if copy["type"] == "tab":
+        return 0, []
+    for ignored in (NO_SETTINGS - {"name"}, NO_SETTINGS):
         for index, (_, entries) in enumerate(versions):
             alike = (each for each in entries if each["type"] == copy["type"])
             if ids := [

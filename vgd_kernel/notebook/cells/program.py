@@ -471,7 +471,9 @@ class Program(Recorder):
     def _define(self, old: CellText, new: CellText) -> None:
         """Run the imports, literal assignments and definitions that an edit has written."""
         unchanged = {old.plain(each) for each in old.body}
-        for statement in new.body if not new.source.lstrip().startswith("%%flow") else ():
+        if new.source.lstrip().startswith("%%flow"):
+            return
+        for statement in new.body:
             source = new.plain(statement)
             if source in unchanged or not _is_definition(statement):
                 continue
@@ -503,15 +505,18 @@ class Program(Recorder):
 
     def spans(self) -> Mapping[str, Span]:
         """Return the code that makes each node: its call, or else its statement."""
-        replay, spans = self._replayed(), {}
-        for id, step in replay.makers.items() if replay else ():
+        replay = self._replayed()
+        if not replay:
+            return {}
+        spans = {}
+        for id, step in replay.makers.items():
             text, code = step.statement.text, step.code
             start, end = text.span(code or step.statement.code)
             if isinstance(code, ast.BinOp):
                 start = text.span(code.right)[0]
             elif code is not None:  # from the name of the method
                 start = text.span(code.func)[1] - len(getattr(code.func, "attr", ""))
-            if replay and id in replay.entries and replay.entries[id]["type"] != "tab":
+            if id in replay.entries and replay.entries[id]["type"] != "tab":
                 spans[id] = Span(step.statement.cell, *text.written_span(start, end))
         return spans
 

@@ -424,7 +424,12 @@ class Replay(Values):
         for change in step.changes:
             if change.kind != "add":
                 continue
-            id = change.id if call.is_literal else call.node if change.id == result else ""
+            if call.is_literal:
+                id = change.id
+            elif change.id == result:
+                id = call.node
+            else:
+                id = ""
             id = id or self._implied(call, change.after)
             self.fresh[id], self.live[change.id], self.makers[id] = change.id, id, step
 
@@ -537,14 +542,17 @@ def wires_changed(changes: Sequence[Change], *, removed: bool = False) -> Iterat
 
 def _assigned(statement: ast.stmt, value: Any) -> dict[str, Any]:
     """Return the variables to which a statement assigns nodes."""
+    if not isinstance(value, NodeRef | Gathered):
+        return {}
     names: dict[str, Any] = {}
     targets = getattr(statement, "targets", None) or [getattr(statement, "target", None)]
-    for target in targets if isinstance(value, NodeRef | Gathered) else ():
+    for target in targets:
         if isinstance(target, ast.Name):
             names[target.id] = value
         elif isinstance(target, ast.Tuple | ast.List) and not any(
             isinstance(each, ast.Starred) for each in target.elts
         ):
-            pairs = zip(target.elts, value, strict=True)
+            outputs: Any = value  # unpacking succeeds or fails as it does in the cell
+            pairs = zip(target.elts, outputs, strict=True)
             names |= {each.id: output for each, output in pairs if isinstance(each, ast.Name)}
     return names

@@ -194,8 +194,10 @@ class Reruns:
     def _follow_canvas_edits(self) -> None:
         """Take the variables from the record after canvas edits were written into cells."""
         edited = [s for s in self._steps if s.execution and s.execution.source != s.source]
-        variables = self._program.variables() if edited else {}
-        for step in self._steps if edited else ():
+        if not edited:
+            return
+        variables = self._program.variables()
+        for step in self._steps:
             step.source = step.execution.source if step.execution else step.source
             names = names_in(step.source).assigned
             if step in edited:  # a pasted node may have brought variables along
@@ -313,7 +315,9 @@ class Reruns:
         """
         sources, names = last.cell.notebook_sources, names_in(last.source).assigned
         steps, ids = {step.id: step for step in self._steps if step.builds}, list(sources)
-        for id in ids[ids.index(last.id) + 1 :] if last.id in ids and names else ():
+        if last.id not in ids or not names:
+            return
+        for id in ids[ids.index(last.id) + 1 :]:
             if (step := steps.get(id)) and (own := names & step.used.keys()):
                 own -= {str(entry.get("variable")) for entry in self._flow}  # each run reads it
                 changed = {name for name in own if step.used[name] != self._plain_value(name)}
@@ -602,8 +606,10 @@ def _depended_on(step: _Step, old: Entries, new: Entries) -> list[str]:
 
     The record lacks what a call did not have to change, such as a value that the node already had.
     """
+    if not step.execution:
+        return []
     ids = []
-    for call in step.execution.calls if step.execution else ():
+    for call in step.execution.calls:
         if call.method in ("configure", "set", "update", "replace") or not call.changes:
             parts = (call.receiver, *call.args) if call.method != "[]" else ()
             named = [each.id if isinstance(each, NodeId) else each for each in parts]

@@ -64,15 +64,26 @@ def edit_file(editor: Editor, *, is_reread: bool) -> None:
 
 def _file_entries(editor: Editor, step: Step, entries: Sequence[Entry]) -> list[Entry] | None:
     """Return the entries of a file with the changes that belong there; None if there are none."""
-    replay, target = editor.replay, editor.target
     file = FlowDocument.adopt({entry["id"]: entry for entry in entries})
-    own = {id for id, maker in replay.makers.items() if maker is not step}
+    _edit_file(editor, step, file)
+    if list(file) == list(entries):
+        return None
+    target = editor.target
+    for id in file.by_id().keys() & target.keys():
+        ports = file.entry(id).get("wires")
+        fields = {key: target[id][key] for key in PLACES if key in target[id]}
+        if isinstance(ports, list) and (count := len(target[id].get("wires") or ())) != len(ports):
+            fields["wires"] = [*ports, *([] for _ in range(count))][:count]
+        file.update(id, fields)
+    return list(file.by_id().values())
+
+
+def _edit_file(editor: Editor, step: Step, file: FlowDocument) -> None:
+    """Apply the pending changes that belong to the file that a step loads."""
+    replay, target = editor.replay, editor.target
+    own = _nodes_of_code(editor, step, file)
     later = replay.steps[replay.steps.index(step) + 1 :]
     overridden = {(c.id, key) for each in later for c in each.changes for key in c.after}
-    for _ in editor.pending("add"):  # a new node that is wired to the code's goes into the code
-        own |= {
-            id for a, _, b in wires_in(target) if own & {a, b} for id in {a, b} if id not in file
-        }
     for kind, id, key, _ in editor.todo:
         if kind == "add" and id not in own:
             unwired: Entry = {"wires": [[] for _ in target[id].get("wires") or ()]}
@@ -85,15 +96,17 @@ def _file_entries(editor: Editor, step: Step, entries: Sequence[Entry]) -> list[
     for kind, source, receiver, port in editor.pending("wire", "unwire"):
         if source in file and receiver in file:
             (file.wire if kind == "wire" else file.unwire)(source, receiver, port=port)
-    if list(file) == list(entries):
-        return None
-    for id in file.by_id().keys() & target.keys():
-        ports = file.entry(id).get("wires")
-        fields = {key: target[id][key] for key in PLACES if key in target[id]}
-        if isinstance(ports, list) and (count := len(target[id].get("wires") or ())) != len(ports):
-            fields["wires"] = [*ports, *([] for _ in range(count))][:count]
-        file.update(id, fields)
-    return list(file.by_id().values())
+
+
+def _nodes_of_code(editor: Editor, step: Step, file: FlowDocument) -> set[str]:
+    """Return the nodes that belong in the cells instead of the file that a step loads."""
+    replay, target = editor.replay, editor.target
+    own = {id for id, maker in replay.makers.items() if maker is not step}
+    for _ in editor.pending("add"):  # a new node that is wired to the code's goes into the code
+        own |= {
+            id for a, _, b in wires_in(target) if own & {a, b} for id in {a, b} if id not in file
+        }
+    return own
 
 
 def paste_into_file(editor: Editor, folder: Path) -> None:
@@ -106,8 +119,9 @@ def paste_into_file(editor: Editor, folder: Path) -> None:
     if (number := sum("wires" in entry for entry in new.values())) <= MAX_PASTED:
         return
     stem = free_id(editor.draft.name, lambda _: False)
-    files = (folder / f"{stem}{f'-{n}' * (n > 1)}.flow.json" for n in count(1))
-    file = next(each for each in files if not each.exists())
+    file, suffixes = folder / f"{stem}.flow.json", count(2)
+    while file.exists():
+        file = folder / f"{stem}-{next(suffixes)}.flow.json"
     options = {"file": f"Save them as {file.name}", "code": "Write them into the cell"}
     if editor.choice("paste", f"These {number} nodes would make a long cell.", options) == "code":
         return

@@ -144,7 +144,9 @@ def drop_repeated_sources(editor: Editor) -> None:
         values = [*step.code.args, *(each.value for each in step.code.keywords)]
         named = set(map(replay.output, values))
         sources = (*gathered_items(replay, receiver), receiver)
-        for code in sources if before != replay.entries.get(id) else ():
+        if before == replay.entries.get(id):
+            continue
+        for code in sources:
             if (output := replay.output(code)) and output in named:
                 _cut_step(editor, step, Difference("unwire", output[0], id, output[1]))
                 break

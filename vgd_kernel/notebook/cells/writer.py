@@ -91,8 +91,9 @@ def finish(editor: Editor) -> Draft:
         EditRefused: The code does not build the target.
     """
     for each in editor.pending("reference"):
-        for sender in editor.target[each.id].get("order") or () if each.key == "order" else ():
-            editor.fix_id(sender, f"to {editor.label(each.id)}")
+        if each.key == "order":
+            for sender in editor.target[each.id].get("order") or ():
+                editor.fix_id(sender, f"to {editor.label(each.id)}")
     write_fields(editor, may_append=True)
     wires.order_wires(editor)
     for each in editor.todo:
@@ -282,7 +283,9 @@ def _is_generated(editor: Editor, statement: Statement, name: str) -> bool:
 
 def _inlined(text: CellText, statement: ast.stmt, name: str) -> Iterator[Edit]:
     for other in text.body:
-        for each in ast.walk(other) if other is not statement else ():
+        if other is statement:
+            continue
+        for each in ast.walk(other):
             if isinstance(each, ast.Name) and each.id == name:
                 yield text.replacing(each, text.code(chains.value_in(statement)))
 
@@ -330,7 +333,9 @@ def _renamed_keys(editor: Editor) -> Iterator[tuple[str, Edit]]:
             is_gone = not any(name in (each["id"], each.get("name")) for each in replay.flow)
             names |= {name: replay.key(id)} if is_gone and before.key(id) == name else {}
     flow, last = replay.draft.variable, editor.end(replay.steps)
-    for each in replay.statements[last.number + 1 :] if names else ():
+    if not names:
+        return
+    for each in replay.statements[last.number + 1 :]:
         if flow in each.text.stores[each.text.body.index(each.code)]:
             return
         for code in ast.walk(each.code):
@@ -371,11 +376,18 @@ def _layout(old: CellText, text: CellText) -> Iterator[Edit]:
             is_standard or is_split or (was_one_line and width > chains.WIDTH and not is_same_chain)
         )
         if is_free and (layout := chains.standard_layout(text, statement)):
-            yield from [text.replacing(statement, layout)] * (layout != source)
+            if layout != source:
+                yield text.replacing(statement, layout)
         else:
-            links = _links(text, statement)
-            new = [links[b] for a, b in pairwise(links) if (a, b) not in neighbors]
-            yield from chains.own_lines(text, statement, new)
+            yield from chains.own_lines(text, statement, _new_links(text, statement, neighbors))
+
+
+def _new_links(
+    text: CellText, statement: ast.stmt, neighbors: set[tuple[object, object]]
+) -> list[ast.Call]:
+    """Return the calls of a chain that now follow a different call."""
+    links = _links(text, statement)
+    return [links[b] for a, b in pairwise(links) if (a, b) not in neighbors]
 
 
 def _links(text: CellText, statement: ast.stmt) -> dict[object, ast.Call]:

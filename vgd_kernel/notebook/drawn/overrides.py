@@ -52,8 +52,11 @@ def overrides(
             elif change.kind == "added":
                 sources = sorted({wire.source for wire in after if wire.target == id})
                 targets = sorted({wire.target for wire in after if wire.source == id})
-                where = [f"after {listed(sources)}"] * bool(sources)
-                where += [f"before {listed(targets)}"] * bool(targets)
+                where = []
+                if sources:
+                    where.append(f"after {listed(sources)}")
+                if targets:
+                    where.append(f"before {listed(targets)}")
                 yield id, " ".join(["added", *where, *_settings(new[id], registry)])
             for field in (each.field for each in change.fields if each.field not in _NOT_SETTINGS):
                 if field == "vgd":

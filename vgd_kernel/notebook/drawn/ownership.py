@@ -232,6 +232,14 @@ def in_notebook(flow: Claimant, contents: Contents, folder: Path, name: str) -> 
         return Ownership(Record.first(anchor, file.sheet, file.name), warning=warning)
     if saved is not None or not contents.has_had_kernel:
         return Ownership(empty)
+
+    return _ask_about_orphans(flow, empty, files, folder, name)
+
+
+def _ask_about_orphans(
+    flow: Claimant, empty: Record, files: Sequence[CanvasFile], folder: Path, name: str
+) -> Ownership:
+    """Offer the files that fit a flow and whose notebook is gone, if there are any."""
     orphans = {
         file.name: file.sheet
         for file in files
