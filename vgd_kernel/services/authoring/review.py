@@ -75,7 +75,9 @@ def review_files(package: Distribution, root: Path) -> Iterator[Finding]:
                 where,
                 "This file looks like a secret and is included in the wheel. Remove it.",
             )
-        for module in sorted(_imports(content)) if path.suffix == ".py" else ():
+        if path.suffix != ".py":
+            continue
+        for module in sorted(_imports(content)):
             top = module.partition(".")[0]
             if top == "vgd_kernel":
                 if module.split(".")[:2] != ["vgd_kernel", "model"]:

@@ -74,7 +74,9 @@ class Access:
     ) -> None:
         """With ``is_space``, the root folder counts as a home directory."""
         self._settings, self._root, self._site = settings, root, site
-        self.homes = (*site.homes, *(".",) * is_space)
+        self.homes = tuple(site.homes)
+        if is_space:
+            self.homes += (".",)
 
     def is_required(self, place: Place) -> bool:
         """Return whether the settings require a sandbox for this kind of run."""

@@ -103,7 +103,12 @@ def ruleset(
     """
     version = system_call(_CREATE, 0, 0, 1)
     known = (1 << _RIGHTS.get(version, 16)) - 1
-    network = 0 if version < 4 else _BIND if ports is None else _BIND | _CONNECT
+    if version < 4:
+        network = 0  # these versions have no rules for TCP
+    elif ports is None:
+        network = _BIND
+    else:
+        network = _BIND | _CONNECT
     handled = struct.pack("QQQ", known, network, 3 if version >= 6 else 0)
     rules = system_call(_CREATE, handled, len(handled), 0)
     try:
@@ -116,8 +121,9 @@ def ruleset(
         ):
             for path in paths:
                 _allow(rules, path, rights & known)
-        for port in ports if ports and network else ():
-            system_call(_ADD_RULE, rules, 2, struct.pack("QQ", _CONNECT, port), 0)
+        if ports and network:
+            for port in ports:
+                system_call(_ADD_RULE, rules, 2, struct.pack("QQ", _CONNECT, port), 0)
     except BaseException:
         os.close(rules)
         raise

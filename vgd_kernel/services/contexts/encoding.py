@@ -245,8 +245,9 @@ def restore(code: int, data: bytes, decode: Decode = decode) -> Any:
 
 
 def _encode_surrogates(value: Any, default: Callable[[Any], Any] | None) -> bytes:
+    typed = _TYPED if default is extend_javascript else ()
     try:
-        return encode(escape_surrogates(value, _TYPED * (default is extend_javascript)), default)
+        return encode(escape_surrogates(value, typed), default)
     except RecursionError:
         raise ValueError("it is nested too deeply or contains itself") from None
 

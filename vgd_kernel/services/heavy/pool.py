@@ -113,8 +113,9 @@ class Pool:
             return await self._submit(self._call, work, value, folder, held)
         except asyncio.CancelledError:
             with self._lock:
-                for process in () if self._is_interrupted else held:
-                    process.kill()
+                if not self._is_interrupted:
+                    for process in held:
+                        process.kill()
             raise
 
     def _submit(self, call: Callable[..., Any], *arguments: Any) -> asyncio.Future[Any]:

@@ -120,9 +120,10 @@ class Breakpoints:
         self._specs.pop(place, None)
         self._forget(place)
         run = self._run()
-        for point in run.debugger.breakpoints if run is not None else ():
-            if point.place == place and run is not None:
-                run.debugger.remove(point.id)
+        if run is not None:
+            for point in run.debugger.breakpoints:
+                if point.place == place:
+                    run.debugger.remove(point.id)
         return self._changed()
 
     def clear(self) -> dict[str, Any]:

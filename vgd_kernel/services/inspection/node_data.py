@@ -147,9 +147,11 @@ def with_subflow_outputs(
         senders = []
         for id, inner_port in ends:
             inner = data if id == node else with_subflow_outputs(source, containers, id)
+            if not inner:
+                continue
             senders += [
                 replace(each, port=port, sender=each.sender or id)
-                for each in (inner.outputs if inner else ())
+                for each in inner.outputs
                 if each.port == inner_port and each.count
             ]
         outputs += senders or [PortData(0, port=port)]
@@ -293,7 +295,12 @@ def _port_json(side: str, port: PortData) -> dict[str, Any]:
 def _message_json(place: str, message: RetainedMessage) -> dict[str, Any]:
     msg = _visible(message.msg)
     payload = msg.get("payload")
-    kind = "table" if is_table(payload) else "image" if _is_image(payload) else "message"
+    if is_table(payload):
+        kind = "table"
+    elif _is_image(payload):
+        kind = "image"
+    else:
+        kind = "message"
     shown: Any = {MARK: "object", "size": len(msg)}
     if kind != "table" or isinstance(payload, list):
         shown = preview(msg, most=16, text=120, exact=True)

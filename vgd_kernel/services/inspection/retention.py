@@ -91,7 +91,9 @@ class _Memory:
         limit = self.max_bytes
         while self._earlier and (self._bytes > limit or self._earlier_bytes > limit // 8):
             self._drop_first(next(iter(self._earlier.values())))
-        for record in tuple(self._last) if self._bytes > limit else ():
+        if self._bytes <= limit:
+            return
+        for record in tuple(self._last):
             if self._bytes > limit and record.copy.size_bytes > SAMPLE_BYTES:
                 self._bytes -= record.truncate(SAMPLE_BYTES)
         while self._bytes > limit:
@@ -128,7 +130,9 @@ class _Nodes(dict[str, _NodeLog]):
             return None
         inputs, outputs = [], []
         for sender in self.values():
-            for tap, records in sender.ports.items() if sender.is_earlier == log.is_earlier else ():
+            if sender.is_earlier != log.is_earlier:
+                continue
+            for tap, records in sender.ports.items():
                 count, receivers = tap.state()
                 if count and node in receivers:
                     messages = [each.message for each in records if node in each.receivers]

@@ -220,7 +220,9 @@ class Routes:
             return None
         if self._root:
             path = below(self._root, path)
-        for route, match in self._routes if path else ():
+        if not path:
+            return None
+        for route, match in self._routes:
             if route.method == "get":
                 try:
                     params = match(path)

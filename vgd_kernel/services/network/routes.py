@@ -103,4 +103,6 @@ def below(root: str, path: str) -> str:
     if path[: len(root)].lower() != root.lower():
         return ""
     rest = path[len(root) :]
-    return rest if rest[:1] == "/" else "" if rest else "/"
+    if not rest:
+        return "/"
+    return rest if rest[0] == "/" else ""

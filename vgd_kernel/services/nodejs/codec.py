@@ -159,7 +159,8 @@ class Codec:
         if value.kind == "set":
             return Form.SET, (), value.held
         if value.kind == "map":
-            return Form.MAP, (), itertools.chain(*value.held, [dict(value)] * bool(len(value)))
+            properties = [dict(value)] if len(value) else []
+            return Form.MAP, (), itertools.chain(*value.held, properties)
         if value.kind == "regexp":
             return Form.REGEXP, (), value.held
         if value.is_array:

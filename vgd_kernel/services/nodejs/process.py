@@ -249,7 +249,8 @@ class NodeProcess:
             if self._child is not None and CAN_INTERRUPT_PROGRAMS:
                 self._child.send_signal(signal.SIGINT)  # --trace-sigint prints where it is
         else:
-            self._silent_s += interval_s * self._is_reading
+            if self._is_reading:
+                self._silent_s += interval_s
             let_go = self._codec.let_go
             self.notify("heartbeat", [let_go.popleft() for _ in range(len(let_go))])
         self._heartbeat = self._loop.call_later(interval_s, self._beat)

@@ -100,10 +100,12 @@ class SecretStore:
             if remaining := {name: text for name, text in changed.items() if text != ""}:
                 stored[node] = remaining
             former = stored.get(_FORMER, {})
-            for name, text in () if node.startswith((PARAMETERS, VARIABLES)) else before.items():
-                if len(text) >= SHORTEST and text not in (remaining.get(name), *former.values()):
-                    former[f"{name}.{secrets.token_hex(8)}"] = text
-                    stored[_FORMER] = dict(list(former.items())[-MAX_SECRETS:])
+            if not node.startswith((PARAMETERS, VARIABLES)):
+                for name, text in before.items():
+                    is_known = text in (remaining.get(name), *former.values())
+                    if len(text) >= SHORTEST and not is_known:
+                        former[f"{name}.{secrets.token_hex(8)}"] = text
+                        stored[_FORMER] = dict(list(former.items())[-MAX_SECRETS:])
             if remaining != before:
                 self._write(stored)
 

@@ -47,8 +47,9 @@ class StateSummary:
     runs: tuple[str, ...]
 
     def __str__(self) -> str:
-        jobs = f"{self.jobs} job{'s' * (self.jobs != 1)}"
-        return f"{jobs} and {self.deployments} deployment{'s' * (self.deployments != 1)}"
+        jobs = "job" if self.jobs == 1 else "jobs"
+        deployments = "deployment" if self.deployments == 1 else "deployments"
+        return f"{self.jobs} {jobs} and {self.deployments} {deployments}"
 
     def match_folder(self, folder: Path) -> StateMatch:
         """Rate how well it matches a folder, given as a resolved path."""

@@ -97,7 +97,9 @@ class Snapshot:
         counts: defaultdict[float, float] = defaultdict(float)
         for sample in self._increases.select(f"{name}_bucket", labels):
             counts[float(sample.labels["le"])] += sample.value
-        for sample in self.select(f"{name}_bucket", **labels) if counts else ():
+        if not counts:
+            return {}
+        for sample in self.select(f"{name}_bucket", **labels):
             counts[float(sample.labels["le"])] += 0
         return dict(sorted(counts.items()))
 
@@ -234,4 +236,6 @@ def expose(samples: Iterable[Sample]) -> bytes:
 def _number(value: float) -> str:
     if math.isfinite(value):
         return repr(value + 0)  # True counts as 1
-    return "NaN" if math.isnan(value) else ("+Inf" if value > 0 else "-Inf")
+    if math.isnan(value):
+        return "NaN"
+    return "+Inf" if value > 0 else "-Inf"

@@ -79,7 +79,12 @@ def _algorithm(name: str, key: bytes, iv: bytes | None) -> tuple[Any, str, int]:
         if _OF_OPENSSL.match(name):
             raise CipherError(UNSUPPORTED, f"The cipher {name}")
         raise CipherError("ERR_CRYPTO_UNKNOWN_CIPHER", "Unknown cipher")
-    mode = (aes[2] or "cbc") if aes else "ecb" if name.endswith(("ecb", "ede3")) else "cbc"
+    if aes:
+        mode = aes[2] or "cbc"
+    elif name.endswith(("ecb", "ede3")):
+        mode = "ecb"
+    else:
+        mode = "cbc"
     block = _BLOCK_BYTES["aes" if aes else "des"]
     if (mode == "gcm" and not iv) or (mode not in ("gcm", "ecb") and len(iv or b"") != block):
         raise CipherError("ERR_CRYPTO_INVALID_IV", "Invalid initialization vector")
@@ -108,9 +113,13 @@ def cipher(
     ends, tag = how["last"], how.get("tag")
     mode_class = _modes()[mode]
     is_verifying = mode == "gcm" and not encrypts and ends
-    arguments = (
-        () if mode == "ecb" else (iv, tag, 4) if is_verifying else (iv,)
-    )  # 4: the shortest tag
+    arguments: tuple[Any, ...]
+    if mode == "ecb":
+        arguments = ()
+    elif is_verifying:
+        arguments = (iv, tag, 4)  # 4: the shortest tag
+    else:
+        arguments = (iv,)
     worker = Cipher(algorithm, mode_class(*arguments))
     context: Any = worker.encryptor() if encrypts else worker.decryptor()
     if mode == "gcm" and how["extra"]:

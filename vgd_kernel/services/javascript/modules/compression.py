@@ -140,7 +140,11 @@ class Compressions:
             return {"value": None}
         worker = self._open.get(number)
         if worker is None:
-            packs = name in ("gzip", "deflate", "deflateRaw")
-            kind = _BrotliStream if name.startswith("brotli") else _Packer if packs else _Unpacker
-            worker = self._open[number] = kind(name, how)
+            if name.startswith("brotli"):
+                worker = _BrotliStream(name, how)
+            elif name in ("gzip", "deflate", "deflateRaw"):
+                worker = _Packer(name, how)
+            else:
+                worker = _Unpacker(name, how)
+            self._open[number] = worker
         return worker.take(data, flush)
