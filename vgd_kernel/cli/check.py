@@ -50,7 +50,8 @@ def run(arguments: argparse.Namespace) -> int:
         entries, warnings = len(document), len(problems) - errors
         print(
             f"{arguments.file}: {entries} {'entry' if entries == 1 else 'entries'}, "
-            f"{errors} error{'s' * (errors != 1)}, {warnings} warning{'s' * (warnings != 1)}"
+            f"{errors} {'error' if errors == 1 else 'errors'}, "
+            f"{warnings} {'warning' if warnings == 1 else 'warnings'}"
         )
     return 1 if errors or (arguments.strict and problems) else 0
 

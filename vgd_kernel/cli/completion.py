@@ -143,6 +143,11 @@ def _fish(commands: list[_Command]) -> str:
                 f"-l {s[2:]}" if s[:2] == "--" else f"-s {s[1:]}" for s in option.option_strings
             ]
             choices = " ".join(_choices(option))
-            value = f" -x -a {quoted(choices)}" if choices else " -r -F" * (option.nargs != 0)
+            if choices:
+                value = f" -x -a {quoted(choices)}"
+            elif option.nargs != 0:
+                value = " -r -F"  # it requires a value, and fish offers file names
+            else:
+                value = ""
             lines.append(f"{start} {' '.join(names)}{value} -d {quoted(option.help or '')}")
     return "\n".join(lines)

@@ -39,8 +39,9 @@ def run(arguments: argparse.Namespace) -> int:
     base, ours, theirs = (read_flow(file) for file in files)
     merged = merge(base, ours, theirs)
     entries = separated(merged.entries, ours, theirs)
-    for conflict in merged.conflicts if arguments.favor else ():
-        entries = decide(entries, conflict, arguments.favor)
+    if arguments.favor:
+        for conflict in merged.conflicts:
+            entries = decide(entries, conflict, arguments.favor)
     text = FlowDocument(entries).to_json()
     if arguments.output == "-":
         sys.stdout.write(text)
