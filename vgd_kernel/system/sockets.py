@@ -65,7 +65,9 @@ def interface_addresses() -> Iterator[tuple[str, str, int]]:
                 continue  # it has none
             yield name, f"{address}/{mask}", 0
     table = Path("/proc/net/if_inet6")
-    for line in table.read_text(encoding="utf-8").splitlines() if table.exists() else ():
+    if not table.exists():
+        return
+    for line in table.read_text(encoding="utf-8").splitlines():
         address, index, bits, _, _, name = line.split()
         ipv6 = IPv6Address(int(address, 16))
         yield name, f"{ipv6}/{int(bits, 16)}", int(index, 16) if ipv6.is_link_local else 0
