@@ -159,9 +159,10 @@ async def udp(step: Mapping[str, Any], port: str) -> dict[str, Any]:
         opened.setblocking(False)
         opened.bind((HOST, int(step["port"]) if listens else 0))
         listening = asyncio.ensure_future(listen())
-        for chunk in () if listens else step.get("send", []):
-            await loop.sock_sendto(opened, _data(chunk), (HOST, int(step["port"])))
-            await asyncio.sleep(GAP_S)
+        if not listens:
+            for chunk in step.get("send", []):
+                await loop.sock_sendto(opened, _data(chunk), (HOST, int(step["port"])))
+                await asyncio.sleep(GAP_S)
         await asyncio.wait(
             (listening,), timeout=step.get("read_ms", 300 if listens else 100) / 1000
         )

@@ -67,7 +67,7 @@ def _drop(value: Any, keys: list[str]) -> None:
             else:
                 value[index] = {"$t": "ignored"}
     elif isinstance(value, dict):
-        for key in list(value) if first == "*" else [first] if first in value else []:
+        for key in [key for key in value if first in ("*", key)]:
             if rest:
                 _drop(value[key], rest)
             else:

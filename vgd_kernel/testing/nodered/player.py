@@ -279,8 +279,9 @@ def encode(value: Any, path: tuple[Any, ...] = ()) -> Any:
         return {"$t": "bigint", "v": str(value)}
     if isinstance(value, (int, float)):
         if isinstance(value, float) and not math.isfinite(value):
-            name = "NaN" if math.isnan(value) else "Infinity" if value > 0 else "-Infinity"
-            return {"$t": "number", "v": name}
+            if math.isnan(value):
+                return {"$t": "number", "v": "NaN"}
+            return {"$t": "number", "v": "Infinity" if value > 0 else "-Infinity"}
         text = number_text(value)
         return int(text) if text.lstrip("-").isdecimal() else value
     if value is UNDEFINED:
