@@ -108,8 +108,9 @@ def _guarded(
                     if authenticated is web.authenticated:  # a WebSocket does so itself
                         enter_named_space(self)
                     call = partial(method, self, *args, **kwargs)
-                    for around in hooks("around_change") if is_change else ():
-                        call = partial(around, self, call)
+                    if is_change:
+                        for around in hooks("around_change"):
+                            call = partial(around, self, call)
                     answer = call()
                     return await answer if inspect.isawaitable(answer) else answer
                 except ElsewhereError as elsewhere:

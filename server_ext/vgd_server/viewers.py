@@ -157,10 +157,11 @@ class Mask:
         text = without(text, {form for form, value in forms if self._hides(value, is_data=is_data)})
         matches = {part for part in matches if self._hides_fragment(part, is_data=is_data)}
         spans: list[Hidden] = []
-        for start, part in _fragments(text) if fragments and matches else ():
-            if part in matches:
-                first = spans.pop().start if spans and spans[-1].end > start else start
-                spans.append(Hidden(first, end := start + SHORTEST, "", text[first:end], ""))
+        if fragments and matches:
+            for start, part in _fragments(text):
+                if part in matches:
+                    first = spans.pop().start if spans and spans[-1].end > start else start
+                    spans.append(Hidden(first, end := start + SHORTEST, "", text[first:end], ""))
         return replaced(text, (span for span in spans if not _is_common(span.value)))
 
     def content(self, content: bytes, place: str = "") -> bytes:
