@@ -39,6 +39,7 @@ from vgd_kernel.model.security.hidden_values import (
     map_values,
     masked_value,
 )
+from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 from vgd_kernel.services.inspection import describe
 from vgd_server.forwarding import ElsewhereError
@@ -52,6 +53,10 @@ _VERBATIM = re.compile(
     r"((?:<|&lt;)(?:script\b.*?/script|style\b.*?/style)|;base64,[\w+/=\n]+)", re.S
 )
 _TRACEBACK = re.compile(r"Traceback \(most recent call last\).*?(?=(?:<|&lt;)/pre|\Z)", re.S)
+_PRINTED_TABLE = re.compile(  # its headings are indented, above the index
+    r"(?m)(?:^|(?<=pre>)|(?<=pre&gt;))(?P<headings> .*)(?:\n(?!<|&lt;)\S.*)+"
+)
+_WORKBOOK_WORD = re.compile(r">([\w-]+)</t>")
 _LONGEST_INDEXED = 4096  # a longer value is data, and is recognized only by its start or whole
 
 _NO_SEARCH = "Only users who can edit may search a table, because that reveals hidden values."
@@ -180,7 +185,9 @@ class Mask:
             text = "\0"
         if "\0" in text:
             text = _text_in(content)
-            if self.redact_known(text, fragments=False, is_data=bool(root)) != text:
+            has_secret_column = any(map(is_secret_name, set(_WORKBOOK_WORD.findall(text))))
+            is_data = bool(root) and not has_secret_column
+            if self.redact_known(text, fragments=False, is_data=is_data) != text:
                 raise HiddenFileError(
                     "This file contains a secret, so only users who can edit may download it. Ask "
                     "its owner to remove the secret."
@@ -214,6 +221,7 @@ class Mask:
             value = _TRACEBACK.sub(
                 lambda match: self._masked(place, match[0], is_data=False), value
             )
+            value = _PRINTED_TABLE.sub(self._printed_table, value)
         if _COMPUTED.search(place) and not isinstance(value, bool):  # also short ones and numbers
             for text, hidden in self._texts.copy():  # another thread may be learning
                 if text in str(value) and self._hides(hidden, is_data=is_data):
@@ -231,6 +239,12 @@ class Mask:
         if root_of(place):  # a gap would make the rest of a run look shorter
             return redact(by_place(value))
         return by_place(redact(value))
+
+    def _printed_table(self, table: re.Match[str]) -> str:
+        """Hide all values from the code if a heading is a secret's name; cells have no borders."""
+        if any(map(is_secret_name, table["headings"].split())):
+            return self.redact_known(table[0])
+        return table[0]
 
     def _file(self, encoded: str, *, is_download: bool, is_data: bool) -> str:
         """Mask a file in Base64. A notebook's outputs may repeat the secrets in its code."""

@@ -1,12 +1,13 @@
 """Data hides only secrets; code, logs and tracebacks also hide what looks random."""
 
 import html
+import io
 import json
 import re
 
 import pandas as pd
 import pytest
-from vgd_server.viewers import Mask, StoredSecret
+from vgd_server.viewers import HiddenFileError, Mask, StoredSecret
 
 from vgd_kernel.model.security.hidden_values import DATA
 from vgd_kernel.model.values.preview import preview
@@ -83,6 +84,22 @@ def test_a_column_with_a_secrets_name_is_hidden():
         assert KEY not in shown(content, code)
         assert RANDOM not in shown(content, code)
     assert all(GENE in shown(page, code) for page in pages)
+
+
+@pytest.mark.parametrize("name", ["password", "sample"])
+def test_a_printed_table_hides_a_typed_value_only_under_a_secrets_name(name):
+    printed = str(pd.DataFrame({"user": ["ada"], name: [KEY]}))
+    for page in (printed, f"<pre>{printed}\n</pre>", html.escape(f"<pre>{printed}\n</pre>")):
+        assert (KEY in shown(page, f'rows = ["{KEY}"]')) == (name == "sample")
+
+
+def test_a_workbook_with_a_typed_value_is_refused_only_under_a_secrets_name():
+    (mask := Mask()).learn([cell(f'rows = ["{KEY}"]')])
+    pd.DataFrame({"sample": [KEY]}).to_excel(samples := io.BytesIO())
+    pd.DataFrame({"password": [KEY]}).to_excel(passwords := io.BytesIO())
+    assert mask.confirmed().content(samples.getvalue(), DATA) == samples.getvalue()
+    with pytest.raises(HiddenFileError):
+        mask.confirmed().content(passwords.getvalue(), DATA)
 
 
 def test_a_release_shows_one_value_and_not_a_similar_one():
