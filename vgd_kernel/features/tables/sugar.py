@@ -120,7 +120,12 @@ def _rule_of(condition: Column) -> dict[str, Any]:
     }
     one, two = (dict(zip(keys, values, strict=False)) for keys in (["value"], ["value", "value2"]))
     for test in (*_COMPARISONS, *_RULE_METHODS, "not in", "not contains", "not empty"):
-        own = {"values": values} if test.endswith("in") else two if test == "between" else one
+        if test.endswith("in"):
+            own = {"values": values}
+        elif test == "between":
+            own = two
+        else:
+            own = one
         rule = {**empty, "test": test, **own}
         if all(isinstance(each, str) for each in values):
             with suppress(FlowError):

@@ -137,7 +137,12 @@ class Backtest:
             method = min(tried, key=lambda name: self._relative_error(name, naive))
         elif method == "auto" and trend:
             is_clear = not trend.low <= forecasts["last"] <= trend.high
-            method = "season" if "season" in forecasts else "trend" if is_clear else "last"
+            if "season" in forecasts:
+                method = "season"
+            elif is_clear:
+                method = "trend"
+            else:
+                method = "last"
         if method not in forecasts:
             return None
         if trend and method == "trend":

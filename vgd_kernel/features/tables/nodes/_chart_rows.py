@@ -104,8 +104,9 @@ def _figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
     if chart.kind == "heatmap":
         _refuse_many_cells(shown, chart)
     figure = draw(native_rows(shown[_used(chart, shown)]), chart)
-    for trace in figure["data"] if "xbins" in layout else ():
-        trace["xbins"] = layout["xbins"]
+    if "xbins" in layout:
+        for trace in figure["data"]:
+            trace["xbins"] = layout["xbins"]
     if remark := " ".join(filter(None, (layout.get("remark"), *warnings))):
         title = figure["layout"].setdefault("title", {"text": ""})
         title["subtitle"] = {"text": as_text(remark)}
@@ -118,7 +119,9 @@ def _figure_of(value: Any, chart: Chart) -> tuple[Json, int]:
 def _with_numbers(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, list[str]]:
     """Return the table with its measures parsed as numbers, and warnings about bad cells."""
     table = Table("table", frame)
-    for name in _measures(chart) if chart.summary != "count" and frame.columns.is_unique else ():
+    if chart.summary == "count" or not frame.columns.is_unique:
+        return frame, []
+    for name in _measures(chart):
         if name in frame and kind_of(frame[name]) == "text" and looks_like_numbers(table, name):
             code = numbers(table, name, "yColumns")
             frame = frame.assign(**{name: evaluate(code, {table.name: frame})})
@@ -137,6 +140,14 @@ def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
     chart = completed(_with_axis(frame, chart, numeric), list(frame.columns), numeric)
     if is_automatic and chart.x and chart.kind == "line":
         frame = frame.sort_values(chart.x, kind="stable")
+    chart = _with_summary(frame, chart, numeric)
+    if chart.summary != "count":
+        _require_numbers(frame, chart, numeric)
+    return frame, chart
+
+
+def _with_summary(frame: pd.DataFrame, chart: Chart, numeric: list[str]) -> Chart:
+    """Return the chart with a summary, if several rows would share one bar, cell or region."""
     is_long = chart.kind == "heatmap" and (chart.value or not set(chart.y[:1]) <= set(numeric))
     if (is_long or chart.region) and not chart.value:
         chart = replace(chart, summary="count")
@@ -146,14 +157,18 @@ def _prepared(frame: pd.DataFrame, chart: Chart) -> tuple[pd.DataFrame, Chart]:
         is_repeated = frame.head(MAX_POINTS).duplicated(keys).any() or frame.duplicated(keys).any()
         usual: Summary = "sum" if chart.kind == "bar" else "mean"
         chart = replace(chart, summary=usual if is_repeated else "")
-    for name in _measures(chart) if chart.summary != "count" else ():
+    return chart
+
+
+def _require_numbers(frame: pd.DataFrame, chart: Chart, numeric: list[str]) -> None:
+    """Raise `FieldError` if a column that is summarized or shown as a color is not numeric."""
+    for name in _measures(chart):
         if name not in numeric and (chart.summary or chart.value) and frame[name].count():
             raise FieldError(
                 f'Column "{name}" is not numeric. Choose another column, or set its type in the '
                 "node that reads the table.",
                 field="value" if chart.value else "yColumns",
             )
-    return frame, chart
 
 
 def _is_long(chart: Chart) -> bool:
@@ -284,7 +299,8 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
     """
     source = table.name
     if table.frame is not None:
-        source += ".reset_index()" * any(name is not None for name in table.frame.index.names)
+        if any(name is not None for name in table.frame.index.names):
+            source += ".reset_index()"
         frame, chart = _prepared(table.frame, chart)
         source += f".astype({literal(floats)})" if (floats := _floats(frame, chart)) else ""
     arguments: dict[str, Any] = {}
@@ -313,7 +329,8 @@ def express_code(table: Table, chart: Chart, result: str) -> PandasCode:
         arguments["locationmode"] = "" if is_coded else "country names"
     if chart.kind in ("bar", "histogram") and (chart.color or chart.y[1:]) and not chart.is_stacked:
         arguments["barmode"] = "group"
-    arguments |= {"facet_col": chart.facet, "facet_col_wrap": 3 * bool(chart.facet)}
+    if chart.facet:
+        arguments |= {"facet_col": chart.facet, "facet_col_wrap": 3}
     if call == "heatmap":
         source += f".set_index({literal(chart.x)})" if chart.x else ""
         call, source, arguments = "imshow", f"{source}[{literal(list(chart.y))}].T", {}

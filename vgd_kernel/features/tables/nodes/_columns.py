@@ -136,7 +136,7 @@ def warn_of_merged_keys(table: Table, names: Iterable[str]) -> None:
 def finer_unit(table: Table, name: str) -> str:
     """Return code that casts coarse durations to microseconds, so that they can hold fractions."""
     dtype = "" if table.frame is None else table.frame[name].dtype.name
-    return '.astype("timedelta64[us]")' * (dtype in ("timedelta64[s]", "timedelta64[ms]"))
+    return '.astype("timedelta64[us]")' if dtype in ("timedelta64[s]", "timedelta64[ms]") else ""
 
 
 def warn_of_unclear_separator(table: Table, name: str, column: pd.Series[Any]) -> None:
@@ -374,8 +374,8 @@ DATE_TEXT = (
 
 def unclear_date(*, is_compared: bool) -> str:
     """Return the pattern of dates that text order gets wrong; ISO times miss only their own day."""
-    iso_time = r"|\d{4}-\d\d-\d\d[ T]\d.*"
-    return f"(?:{DATE_TEXT}{iso_time * is_compared})"
+    iso_time = r"|\d{4}-\d\d-\d\d[ T]\d.*" if is_compared else ""
+    return f"(?:{DATE_TEXT}{iso_time})"
 
 
 def has_mixed_codes(table: Table, name: str) -> bool:

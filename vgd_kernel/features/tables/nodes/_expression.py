@@ -218,9 +218,10 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
     """
     if sign in ("and", "or", "not") and any(map(scope.may_be_empty, parts)):
         strict = operate(scope, sign, [condition(scope, part) for part in parts])
-        code = "~" * (sign == "not") + (" | " if sign == "or" else " & ").join(
-            map(scope.nullable, parts)
-        )
+        joint = " | " if sign == "or" else " & "
+        code = joint.join(map(scope.nullable, parts))
+        if sign == "not":
+            code = f"~{code}"
         return Value(code, "boolean", Binding.OR, has_gaps=True, condition=strict.within())
     if sign in ("and", "or"):
         binding, joint = (Binding.AND, " & ") if sign == "and" else (Binding.OR, " | ")
@@ -314,7 +315,9 @@ def _with_duration(scope: Scope, sign: str, left: Value, right: Value, span: Spa
     is_scaled = sign == "*" or (sign in ("/", "//") and right.kind == "number")
     left, right = scope.to("duration", left), scope.to("number" if is_scaled else "duration", right)
     is_ratio = sign in ("/", "//") and not is_scaled
-    factor = right.within() + '.astype("float64")' * (is_scaled and not right.is_single)
+    factor = right.within()
+    if is_scaled and not right.is_single:
+        factor += '.astype("float64")'
     return Value(
         f"{left.within()} {sign} {factor}",
         "number" if is_ratio else "duration",
@@ -330,38 +333,17 @@ def _negated(number: Value) -> str:
 
 
 def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | None) -> Value:
-    binding, work = _ARITHMETIC[sign]
+    binding = _ARITHMETIC[sign][0]
     if sign in ("/", "//", "%") and right.constant == 0:
         raise scope.wrong("Division by zero", "Change the divisor.", right.span)
     fixed: Any = UNDEFINED
     if left.constant is not UNDEFINED and right.constant is not UNDEFINED:
-        try:  # in floats first: 9 ^ 9 ^ 9 in integers takes hours
-            fixed = float(work(float(left.constant), float(right.constant)))
-        except (ArithmeticError, TypeError):
-            fixed = float("inf")
-        if not abs(fixed) < float("inf"):
-            raise scope.wrong(
-                "The result is not a finite number", "Use smaller or different values.", span
-            )
-        if abs(fixed) >= 2**62:
+        fixed, is_literal = _fold_constants(scope, sign, left.constant, right.constant, span)
+        if is_literal:
             return constant(fixed)
-        fixed = work(left.constant, right.constant)
-        if isinstance(fixed, float) and sign in (*_DECIMAL_SIGNS, "**"):
-            parts = (fixed, "*", 1) if sign == "**" else (left.constant, sign, right.constant)
-            return constant(float(functions()["float_math"](*parts)))
-        if isinstance(fixed, float) and sign in ("//", "%"):
-            return constant(float(functions()["float_divmod"](left.constant, sign, right.constant)))
         left = replace(left, is_whole=isinstance(fixed, int))  # 2 ^ -1 is not
-    elif sign == "**" and right.constant not in (0, 1, 2):  # integers overflow, or refuse -1
-        if right.constant is UNDEFINED:
-            right = Value(f'{scope.series(right).within()}.astype("float64")', "number")
-        else:
-            right = constant(float(right.constant))
-    elif sign in ("//", "%") and left.is_whole and right.is_whole and right.constant is UNDEFINED:
-        has_gaps = sign == "%" and not right.is_single
-        scope.may_gain_na |= has_gaps
-        divisor = f"integer_divisor({right.code}{', has_gaps=True' * has_gaps})"
-        right = operand(scope, Value(divisor, "number", is_single=right.is_single))
+    else:
+        right = _right_operand(scope, sign, left, right)
     before, behind = (Binding.ATOM, Binding.SIGN) if sign == "**" else (binding, binding + 1)
 
     def write(first: Value) -> str:
@@ -375,23 +357,64 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
         else:
             bound = abs(fixed)
     code = write(left)
-    if bound is not None and left.is_whole and fixed is UNDEFINED and sign not in ("//", "%"):
-        code, binding = _chained("integer_math", left, sign, right), Binding.ATOM
-    elif fixed is UNDEFINED and sign in _DECIMAL_SIGNS:
-        code, binding = _chained("float_math", left, sign, right), Binding.ATOM
-    elif fixed is UNDEFINED and sign == "**":
-        code, binding = f'float_math({code}, "*", 1)', Binding.ATOM
-    elif fixed is UNDEFINED and sign in ("//", "%"):
-        code, binding = f'float_divmod({left.code}, "{sign}", {right.code})', Binding.ATOM
+    is_whole = bound is not None and left.is_whole
+    if fixed is UNDEFINED:
+        if is_whole and sign not in ("//", "%"):
+            code, binding = _chained("integer_math", left, sign, right), Binding.ATOM
+        elif sign in _DECIMAL_SIGNS:
+            code, binding = _chained("float_math", left, sign, right), Binding.ATOM
+        elif sign == "**":
+            code, binding = f'float_math({code}, "*", 1)', Binding.ATOM
+        elif sign in ("//", "%"):
+            code, binding = f'float_divmod({left.code}, "{sign}", {right.code})', Binding.ATOM
     return Value(
         code,
         "number",
         binding,
         is_single=left.is_single and right.is_single,
         constant=fixed,
-        is_whole=bound is not None and left.is_whole,
+        is_whole=is_whole,
         bound=bound,
     )
+
+
+def _fold_constants(
+    scope: Scope, sign: str, left: Any, right: Any, span: Span | None
+) -> tuple[Any, bool]:
+    """Return the result for two constants, and whether it replaces the operation in the code."""
+    work = _ARITHMETIC[sign][1]
+    try:  # in floats first: 9 ^ 9 ^ 9 in integers takes hours
+        fixed = float(work(float(left), float(right)))
+    except (ArithmeticError, TypeError):
+        fixed = float("inf")
+    if not abs(fixed) < float("inf"):
+        raise scope.wrong(
+            "The result is not a finite number", "Use smaller or different values.", span
+        )
+    if abs(fixed) >= 2**62:
+        return fixed, True
+    fixed = work(left, right)
+    if isinstance(fixed, float) and sign in (*_DECIMAL_SIGNS, "**"):
+        parts = (fixed, "*", 1) if sign == "**" else (left, sign, right)
+        return float(functions()["float_math"](*parts)), True
+    if isinstance(fixed, float) and sign in ("//", "%"):
+        return float(functions()["float_divmod"](left, sign, right)), True
+    return fixed, False
+
+
+def _right_operand(scope: Scope, sign: str, left: Value, right: Value) -> Value:
+    """Return the right operand, converted if it is an exponent or an integer divisor."""
+    if sign == "**" and right.constant not in (0, 1, 2):  # integers overflow, or refuse -1
+        if right.constant is UNDEFINED:
+            return Value(f'{scope.series(right).within()}.astype("float64")', "number")
+        return constant(float(right.constant))
+    if sign in ("//", "%") and left.is_whole and right.is_whole and right.constant is UNDEFINED:
+        has_gaps = sign == "%" and not right.is_single
+        scope.may_gain_na |= has_gaps
+        options = ", has_gaps=True" if has_gaps else ""
+        divisor = f"integer_divisor({right.code}{options})"
+        return operand(scope, Value(divisor, "number", is_single=right.is_single))
+    return right
 
 
 def _chained(helper: str, left: Value, sign: str, right: Value) -> str:
@@ -449,7 +472,9 @@ def _shift(scope: Scope, sign: str, left: Value, right: Value) -> Value:
 
 
 def _add_local_days(scope: Scope, date: Value, sign: str, count: Value) -> Value:
-    days = scope.series(count).within() + " * -1.0" * (sign == "-")
+    days = scope.series(count).within()
+    if sign == "-":
+        days += " * -1.0"
     return Value(f"add_days({date.code}, {days})", "date", has_zone=True)
 
 
@@ -485,6 +510,11 @@ def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
         _warn_of_text_readings(scope, left, right)
         left, right = scope.alike(left, right)
         return Value(f'compare_text({left.code}, "{sign}", {right.code})', "boolean")
+    return _compare_with_operator(scope, sign, left, right)
+
+
+def _compare_with_operator(scope: Scope, sign: str, left: Value, right: Value) -> Value:
+    """Return a comparison for which pandas' own operator is right."""
     left, right = scope.alike(left, right)
     left = scope.series(left)
     if type(right.constant) is datetime.date:  # a day stands for all of its hours
@@ -601,21 +631,27 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
             subject, filled = value, [scope.to("boolean", item) for item in filled]
         else:
             subject, *filled = scope.alike(value, *filled)
-        code = scope.series(subject).within()
-        if filled and all(type(item.constant) is datetime.date for item in filled):
-            code += ".dt.normalize()"
-        dates = [item.code for item in filled if _may_compare_by_value("==", value, item)]
-        if dates:
-            _warn_of_text_readings(scope, value)
-            code = f"as_listed_dates({code}, [{', '.join(dates)}])"
-        items_code = f"[{', '.join(item.code for item in filled)}]"
-        frame = scope.table.frame
-        dtype = frame[value.column].dtype.name if value.column and frame is not None else ""
-        if dtype in ("float16", "float32"):  # 0.1 is then as short as in =
-            code += '.astype("float32")' * (dtype == "float16")
-            items_code = f"np.{dtype}({items_code})"
-        code += f".isin({items_code})"
+        code = _isin_code(scope, value, subject, filled)
     among = Value(code, "boolean")
     if len(filled) == len(items):
         return among
     return operate(scope, "or", [among, is_empty(scope, [value])])
+
+
+def _isin_code(scope: Scope, value: Value, subject: Value, items: Sequence[Value]) -> str:
+    """Return the call of ``isin``; `subject` is `value` converted to the type of the items."""
+    code = scope.series(subject).within()
+    if items and all(type(item.constant) is datetime.date for item in items):
+        code += ".dt.normalize()"
+    dates = [item.code for item in items if _may_compare_by_value("==", value, item)]
+    if dates:
+        _warn_of_text_readings(scope, value)
+        code = f"as_listed_dates({code}, [{', '.join(dates)}])"
+    items_code = f"[{', '.join(item.code for item in items)}]"
+    frame = scope.table.frame
+    dtype = frame[value.column].dtype.name if value.column and frame is not None else ""
+    if dtype == "float16":
+        code += '.astype("float32")'
+    if dtype in ("float16", "float32"):  # 0.1 is then as short as in =
+        items_code = f"np.{dtype}({items_code})"
+    return f"{code}.isin({items_code})"

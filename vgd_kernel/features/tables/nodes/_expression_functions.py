@@ -112,7 +112,8 @@ def call(scope: Scope, name: str, arguments: Sequence[Value], span: Span | None)
     parameters = function.parameters
     minimum = sum("=" not in parameter and parameter != "…" for parameter in parameters)
     if len(arguments) < minimum or (len(arguments) > len(parameters) and "…" not in parameters):
-        problem = f"{name} was called with {len(arguments)} argument{'s' * (len(arguments) != 1)}"
+        noun = "argument" if len(arguments) == 1 else "arguments"
+        problem = f"{name} was called with {len(arguments)} {noun}"
         raise scope.wrong(problem, f"Use {function.signature}.", span)
     if name in ("min", "max") and (order := scope.shared_order(arguments)):
         columns = ", ".join(scope.series(each).code for each in arguments)
@@ -160,16 +161,8 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
                 template = f"as_decimals({template}, (38, {max(places, 0)}))"
             first, is_decimal = Value(f"as_decimals({exact})", "number"), True
             template = "decimal_abs({0})" if name == "abs" else template
-        elif name == "length" and first.column and has_lists(scope.table, first.column):
-            first = Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
-        elif name in ("hour", "minute"):
-            first = scope.on_clock(first)
-        elif name == "rank" and first.is_decimal:
-            first = Value(scope.decimals(first), "number")
-        elif name in (*_GROWING, "sqrt", "exp", "log", "log10"):  # of int8, NumPy's are float16
-            first = operand(scope, first, keeps_arrow=True)
-        elif parameters[0] in _KINDS:
-            first = scope.to(_KINDS[parameters[0]], first)
+        else:
+            first = _first_argument(scope, name, first)
         codes.append(scope.series(first).within())
     for at, parameter in enumerate(parameters[1:], 1):
         role, _, default = parameter.partition("=")
@@ -195,6 +188,20 @@ def _from_template(scope: Scope, name: str, template: str, arguments: Sequence[V
     if name in ROUNDINGS and not (is_decimal or operand(scope, first).is_whole):
         scope.note_rounding(code, max(0, int(codes[1])) if codes[1:] else 0)
     return Value(code, kind, is_single=function.is_single, is_decimal=is_decimal)
+
+
+def _first_argument(scope: Scope, name: str, first: Value) -> Value:
+    """Convert a function's first argument to the type that its template needs."""
+    if name == "length" and first.column and has_lists(scope.table, first.column):
+        return Value(f"as_objects({first.code}.to_frame())[{literal(first.column)}]", "text")
+    if name in ("hour", "minute"):
+        return scope.on_clock(first)
+    if name == "rank" and first.is_decimal:
+        return Value(scope.decimals(first), "number")
+    if name in (*_GROWING, "sqrt", "exp", "log", "log10"):  # of int8, NumPy's are float16
+        return operand(scope, first, keeps_arrow=True)
+    parameter = FUNCTIONS[name].parameters[0]
+    return scope.to(_KINDS[parameter], first) if parameter in _KINDS else first
 
 
 def _lacks_values(scope: Scope, code: str, least: int = 1) -> bool:
@@ -367,7 +374,9 @@ def _like(flags: str) -> Write:
 def _like_part(match: re.Match[str]) -> str:
     """Return the regular expression for a wildcard, an escaped wildcard or a special character."""
     part = match[0]
-    return ".*" if part[0] == "%" else "." if part == "_" else re.escape(part[-1])
+    if part[0] == "%":
+        return ".*"
+    return "." if part == "_" else re.escape(part[-1])
 
 
 def _date(scope: Scope, arguments: Sequence[Value]) -> Value:
@@ -402,7 +411,11 @@ def _extreme(name: str) -> Write:
     def write(scope: Scope, arguments: Sequence[Value]) -> Value:
         arguments = [scope.as_time(value) for value in arguments]
         kinds = {value.kind for value in arguments}
-        kind: Kind = "date" if "date" in kinds else "duration" if "duration" in kinds else "number"
+        kind: Kind = "number"
+        if "date" in kinds:
+            kind = "date"
+        elif "duration" in kinds:
+            kind = "duration"
         frame, first = scope.table.frame, arguments[0]
         is_column = kinds == {"text"} and frame is not None and first.column and not arguments[1:]
         if is_column and has_mixed_codes(scope.table, str(first.column)):

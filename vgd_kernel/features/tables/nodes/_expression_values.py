@@ -193,7 +193,9 @@ class Scope:
         if any(is_closed or each.constant is not UNDEFINED for each in others):
             order = ()
         self.table.warn(*_columns.order_warnings(name, orders, order))
-        for each in others if order else ():
+        if not order:
+            return ()
+        for each in others:
             self.table.warn_if(
                 f"{self.ranks(each, order)}.isna() & ~{self.series(each).within()}.isna()",
                 f'Column "{name}" is compared with text that is not in its declared order, which '

@@ -79,19 +79,7 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
     Raises:
         FieldError: A column is missing, or none is numeric.
     """
-    if chart.kind == "auto":
-        chart = replace(chart, kind="line")
-    if chart.kind == "map":
-        chart = replace(_placed(chart, columns), x="", y=())
-    else:
-        chart = replace(chart, latitude="", longitude="", region="")
-    if chart.kind not in ("map", "heatmap"):
-        chart = replace(chart, value="")
-    chart = replace(
-        chart,
-        color="" if chart.kind == "heatmap" or chart.region else chart.color,
-        summary="" if chart.kind in ("histogram", "box") or chart.latitude else chart.summary,
-    )
+    chart = _for_its_kind(chart, columns)
     named = {"xColumn": chart.x} | {
         field: getattr(chart, field) for field in ("color", "facet", "value", *_PLACES)
     }
@@ -115,6 +103,23 @@ def completed(chart: Chart, columns: Sequence[str], numbers: Sequence[str]) -> C
         )
     y = chart.y or free
     return replace(chart, x=y[0], y=()) if chart.kind == "histogram" else replace(chart, y=y)
+
+
+def _for_its_kind(chart: Chart, columns: Sequence[str]) -> Chart:
+    """Return a chart with a definite kind, and only the fields that this kind uses."""
+    if chart.kind == "auto":
+        chart = replace(chart, kind="line")
+    if chart.kind == "map":
+        chart = replace(_placed(chart, columns), x="", y=())
+    else:
+        chart = replace(chart, latitude="", longitude="", region="")
+    if chart.kind not in ("map", "heatmap"):
+        chart = replace(chart, value="")
+    return replace(
+        chart,
+        color="" if chart.kind == "heatmap" or chart.region else chart.color,
+        summary="" if chart.kind in ("histogram", "box") or chart.latitude else chart.summary,
+    )
 
 
 def _placed(chart: Chart, columns: Sequence[str]) -> Chart:
@@ -323,8 +328,10 @@ def _lay_out_panels(layout: Json, labels: list[str]) -> None:
     for at, label in enumerate(labels):
         row, column = divmod(at, across)
         number = str(at + 1) if at else ""
-        x = [(column + 0.03 * (column > 0)) / across, (column + 0.97) / across]
-        y = [1 - (row + 1) / down, 1 - (row + 0.16 * (down > 1) + 0.04) / down]
+        left_gap = 0.03 if column else 0
+        top_gap = 0.16 if down > 1 else 0
+        x = [(column + left_gap) / across, (column + 0.97) / across]
+        y = [1 - (row + 1) / down, 1 - (row + top_gap + 0.04) / down]
         layout["annotations"].append({
             "text": label, "x": sum(x) / 2, "y": y[1], "xref": "paper", "yref": "paper",
             "xanchor": "center", "yanchor": "bottom", "showarrow": False,
@@ -345,7 +352,9 @@ def _cells(rows: Sequence[Row], name: str) -> list[Any]:
 
 
 def _key(value: Any) -> Any:
-    return str(value) if isinstance(value, (list, dict)) else None if value != value else value
+    if isinstance(value, (list, dict)):
+        return str(value)
+    return None if value != value else value  # NaN is not equal to itself, so it is no key
 
 
 def _label(value: Any) -> str:

@@ -370,7 +370,9 @@ def _reader(path: str, ctx: Context) -> Callable[[Message], Any]:
 
 
 def _text(key: Any) -> str:
-    return "" if key is None else key if isinstance(key, str) else to_json_text(key)
+    if key is None:
+        return ""
+    return key if isinstance(key, str) else to_json_text(key)
 
 
 def _float(value: Any) -> float:

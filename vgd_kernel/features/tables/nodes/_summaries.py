@@ -123,7 +123,9 @@ def _operand_code(table: Table, name: str, function: str, field: str) -> str:
             return f"{code}.dt.total_seconds()"
         is_boolean = function == "quantile" and table.kind(name) == "boolean"
         is_short = table.frame is not None and table.frame[name].dtype == "float32"
-        return code + '.astype("float64")' * (is_boolean or (is_short and function == "std"))
+        if is_boolean or (is_short and function == "std"):
+            code += '.astype("float64")'
+        return code
     if function in ("min", "max"):
         return comparable(table, name, field)
     if function in ("first", "last") and is_category(table, name):

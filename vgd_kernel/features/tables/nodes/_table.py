@@ -168,8 +168,10 @@ def literal(value: Any) -> str:
         case str():
             text = repr(str(value))
             return text if '"' in value or "'" in value else f'"{text[1:-1]}"'
-        case float() if not math.isfinite(value):
-            return "np.nan" if math.isnan(value) else "np.inf" if value > 0 else "-np.inf"
+        case float() if math.isnan(value):
+            return "np.nan"
+        case float() if math.isinf(value):
+            return "np.inf" if value > 0 else "-np.inf"
         case float():
             return repr(float(value))
         case None | bool() | int():
@@ -177,7 +179,8 @@ def literal(value: Any) -> str:
         case list():
             return f"[{', '.join(map(literal, value))}]"
         case tuple():
-            return f"({', '.join(map(literal, value))}{',' * (len(value) == 1)})"
+            comma = "," if len(value) == 1 else ""
+            return f"({', '.join(map(literal, value))}{comma})"
         case dict():
             pairs = (f"{literal(key)}: {literal(item)}" for key, item in value.items())
             return f"{{{', '.join(pairs)}}}"

@@ -25,9 +25,10 @@ def sort_key(
         FieldError: The column is not there.
     """
     table.need([name], field)
-    rank = _rank_helper(table, [name] * is_free_text(table, name))
-    options = ", ignore_case=True" * ignores_case
-    options += ", strays=-1" * (rank == "text_rank" and not ascends)  # so that they still come last
+    rank = _rank_helper(table, [name] if is_free_text(table, name) else [])
+    options = ", ignore_case=True" if ignores_case else ""
+    if rank == "text_rank" and not ascends:
+        options += ", strays=-1"  # so that they still come last
     return comparable(table, name, field, f"{rank}({{}}{options})")
 
 

@@ -284,7 +284,10 @@ class Spikes:
         data["anomalies"] += is_anomaly
         if data["normal"] >= EPISODE_GAP or data["anomalies"] <= WIDTH <= data["calm"]:
             data["anomalies"] = 0
-        weight = BURST_WEIGHT * (data["run"] > WIDTH) if is_anomaly else CALM < score <= BORDERLINE
+        if is_anomaly:
+            weight = BURST_WEIGHT if data["run"] > WIDTH else 0
+        else:
+            weight = 1 if CALM < score <= BORDERLINE else 0
         data["share"] += (weight - data["share"]) / min(data["count"], MEMORY)
         data["background"].append(0.0 if self.is_in_spike else size)
         del data["background"][:-BACKGROUND]

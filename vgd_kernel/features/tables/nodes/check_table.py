@@ -74,7 +74,7 @@ class Check(Item):
                     raise FieldError(f'"{text}" is not an integer.', field=f"{field}.{key}")
             code = f"require_row_count({table}, {read_number(self.min)}, {read_number(self.max)})"
         else:
-            exactly = ", exactly=True" * (self.test == "exact columns")
+            exactly = ", exactly=True" if self.test == "exact columns" else ""
             code = f"require_columns({table}, {literal(list(self.columns))}{exactly})"
         try:
             if table.frame is not None:
@@ -217,7 +217,8 @@ class CheckTable(TableStep):
         problems = _problems(self.rules, table)
         if table.frame is not None:
             self._report(table, evaluate(problems, {table.name: table.frame}))
-        yield f"valid_rows({table}, {problems}{', fail=True' * (self.action == 'fail')})"
+        fail = ", fail=True" if self.action == "fail" else ""
+        yield f"valid_rows({table}, {problems}{fail})"
 
     def _report(self, table: Table, problems: dict[str, Any]) -> None:
         import numpy as np
@@ -280,6 +281,8 @@ def _problems(rules: Sequence[Check], table: Table) -> str:
     """Return the code of a dict from each problem to the flags of its rows."""
     problems: dict[str, str] = {}
     for at, rule in enumerate(rules):
-        for text, code in () if rule.test in _OF_TABLE else rule.problems(table, f"rules.{at}"):
+        if rule.test in _OF_TABLE:
+            continue
+        for text, code in rule.problems(table, f"rules.{at}"):
             problems[f"{text} (rule {at + 1})" if text in problems else text] = code
     return "{" + ", ".join(f"{literal(text)}: {code}" for text, code in problems.items()) + "}"

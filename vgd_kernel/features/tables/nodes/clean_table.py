@@ -319,8 +319,10 @@ def _warn_of_units(table: Table, name: str) -> None:
 
 def _with_orders(table: Table, rule: Cleaning, dtypes: dict[Any, Any]) -> str:
     """Return code that restores the declared orders that a rule has dropped; warn of the others."""
+    if rule.action == "text":
+        return table.assign({})
     codes = {}
-    for name, dtype in dtypes.items() if rule.action != "text" else ():
+    for name, dtype in dtypes.items():
         is_ordered = getattr(dtype, "ordered", False)
         if not (is_ordered and name in _columns(table) and is_free_text(table, name)):
             continue
@@ -402,7 +404,9 @@ def _cast_to_hold(table: Table, name: str, value: Value | None, code: str) -> st
         return code
     if value.kind == "text" and (table.kind(name) == "number" or is_category(table, name)):
         return f'{code}.astype("string")'
-    return code + '.astype("object")' * (table.frame[name].dtype.name == "null[pyarrow]")
+    if table.frame[name].dtype.name == "null[pyarrow]":
+        return f'{code}.astype("object")'
+    return code
 
 
 def _cell(table: Table, name: str, text: str, field: str) -> Value:

@@ -282,7 +282,7 @@ class DatesAndTexts(TableStep):
         if self.period_zone == "keep":
             return f"period_start({dates.code}, {literal(period.replace('h', '1h'))})"
         subject = f'The {self.period}s of column "{self.column}"'
-        effect = ", so an hour that the clocks repeat becomes one" * (period == "h")
+        effect = ", so an hour that the clocks repeat becomes one" if period == "h" else ""
         warns = dates.has_zone and self.period_zone == "warn"
         local = without_zone(table, dates.code, subject, effect, warns=warns)
         return f"{local}.dt.to_period({literal(period)}).dt.start_time"
@@ -411,5 +411,9 @@ def _time_format(text: str) -> str:
     if (time := _TIME.search(text)) is None:
         return ""
     gap, seconds, fraction, half = time.groups()
-    clock = ("%I:%M" if half else "%H:%M") + ":%S" * bool(seconds) + ".%f" * bool(fraction)
+    clock = "%I:%M" if half else "%H:%M"
+    if seconds:
+        clock += ":%S"
+    if fraction:
+        clock += ".%f"
     return gap + clock + (half[:-2] + "%p" if half else "")

@@ -325,7 +325,9 @@ def appended(*tables: Table) -> Iterator[str]:
         if is_arrow_decimal(each, x)
     }
     yield f"append_rows({', '.join(map(str, tables))})"
-    for label, dtype in () if tables[0].frame is None else tables[0].frame.dtypes.items():
+    if tables[0].frame is None:
+        return
+    for label, dtype in tables[0].frame.dtypes.items():
         parts = [frame[label] for _, _, frame in filled if label in frame]
         tables[0].warn(*type_warnings(str(label), parts, dtype))
         if label in decimals and dtype.kind == "f":
@@ -344,7 +346,9 @@ def _crossed(left: Table, right: Table) -> str:
                 field="how",
             )
     renames = _renames(left, right, {}, is_merged=True)
-    second = right.name + f".rename(columns={literal(renames)})" * bool(renames)
+    second = right.name
+    if renames:
+        second += f".rename(columns={literal(renames)})"
     return f'{left}.merge({second}, how="cross")'
 
 

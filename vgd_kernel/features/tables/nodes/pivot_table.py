@@ -137,7 +137,8 @@ class PivotTable(TableStep):
         yield f"{code}.rename_axis(columns=None)"
         if table.frame is not None and not is_ordered:
             are_values = functions()["order_kind"](table.frame.columns.to_series()) != "text"
-            yield f"sort_headings({table}{', text_rank' * are_values})"
+            rank = ", text_rank" if are_values else ""
+            yield f"sort_headings({table}{rank})"
         names = f"spell_cells(pd.Series({table}.columns)).fillna({literal(_NO_HEADING)})"
         yield f"{table}.set_axis(list({names}), axis=1)"
         headings = [] if table.frame is None else [*rows, *table.frame.columns]

@@ -195,7 +195,9 @@ class Plot(Node):
 
         def show(msg: Message, figure: Json, count: int) -> Message:
             is_bar = any(trace["type"] == "bar" for trace in figure["data"])
-            kind = self.kind if self.kind != "auto" else "bar" if is_bar else "line"
+            kind = self.kind
+            if kind == "auto":
+                kind = "bar" if is_bar else "line"
             ctx.display({MIME: figure, "text/plain": f"{kind} chart of {count} rows"})
             put(msg, figure)
             return msg

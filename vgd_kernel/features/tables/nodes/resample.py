@@ -113,7 +113,7 @@ class Resample(TableStep):
                 if each.function in METHODS
                 or (self.fill == "zero" and table.kind(name) in ("number", "duration", "unknown"))
             ]
-            carry = ", carry=True" * (self.fill == "previous")
+            carry = ", carry=True" if self.fill == "previous" else ""
             yield f"fill_periods({table}, {literal(keys)}, {period}, {literal(zeros)}{carry})"
         yield groups_in_order(table, keys)
 

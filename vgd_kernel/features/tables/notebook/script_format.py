@@ -102,7 +102,9 @@ def preamble(statements: Iterable[str], body: str) -> str:
     constants = TopologicalSorter({name: uses[name] for name in sorted(uses.keys() - functions)})
     groups = imports, [defined[name] for name in constants.static_order()]
     head = "\n\n".join("\n".join(group) for group in groups if group)
-    return "\n\n\n".join((head, *map(defined.__getitem__, functions))) + "\n" * bool(functions)
+    if not functions:
+        return head
+    return "\n\n\n".join((head, *map(defined.__getitem__, functions))) + "\n"
 
 
 def names_in(code: str) -> set[str]:

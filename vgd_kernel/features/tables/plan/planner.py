@@ -62,7 +62,10 @@ class LazyPlanner:
         if not _has_polars():
             return 'To stream large files, run pip install "polars>=2.2".'
         work = Work(self._settings)
-        if _free_address_bytes() < _PLANNING_BYTES + _LIBRARY_BYTES * ("polars" not in sys.modules):
+        needed_bytes = _PLANNING_BYTES
+        if "polars" not in sys.modules:
+            needed_bytes += _LIBRARY_BYTES
+        if _free_address_bytes() < needed_bytes:
             reason = "Streaming needs more address space than ulimit -v allows."
             try:
                 work.need(2 * sum(path.stat().st_size for path in paths))

@@ -209,9 +209,12 @@ class LazyTable(Deferred):
                     raise
             if self._files_have_changed():
                 result = None
-            for each in self.steps() if result else ():
-                texts = (text for step, texts in warnings if step is each.step for text in texts)
-                each.outcome = each.outcome or Outcome(tuple(texts))
+            if result:
+                for each in self.steps():
+                    texts = (
+                        text for step, texts in warnings if step is each.step for text in texts
+                    )
+                    each.outcome = each.outcome or Outcome(tuple(texts))
             yield result
 
     def _execute(self, view: View | None, scratch: Path, work: Work) -> tuple[Spooled, Any]:

@@ -139,7 +139,8 @@ def decimal_remainder(left: Any, right: Any) -> Any:
     with decimal.localcontext(decimal.Context(100, traps=[])):
         rests = [(None if a is None or not b else a % b, b) for a, b in pairs]
         cells = [rest + b if rest and (rest < 0) != (b < 0) else rest for rest, b in rests]
-        cells = [None if x is None or x.is_nan() else x if x else abs(x) for x in cells]
+        # abs() turns -0 into 0.
+        cells = [None if x is None or x.is_nan() else (x or abs(x)) for x in cells]
     return as_decimals(pd.Series(cells, left.index, object), digits)
 
 

@@ -99,7 +99,8 @@ def note_zone(frame: Any, zone: Any, *, is_guessed: bool) -> None:
     """Note whether a time zone of a table was guessed from UTC offsets."""
     if "/" in str(zone) and is_guessed != is_guessed_zone(frame, zone):
         notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-        frame.attrs[STRING_TYPES] = json.dumps(notes | {f"zone {zone}": "guessed" * is_guessed})
+        notes[f"zone {zone}"] = "guessed" if is_guessed else ""
+        frame.attrs[STRING_TYPES] = json.dumps(notes)
 
 
 def is_guessed_zone(frame: Any, zone: Any) -> bool:
@@ -296,13 +297,7 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     frame.attrs.pop(ARROW_TYPES, None)
     notes = json.loads(frame.attrs.pop(STRING_TYPES, "{}"))
     strings = {name: kind for name, kind in notes.items() if "string" in kind}
-    try:
-        table = pa.Table.from_pandas(frame, schema, preserve_index=False)
-    except (pa.ArrowInvalid, pa.ArrowTypeError):
-        for at in (at for at, dtype in enumerate(frame.dtypes) if dtype == "object"):
-            if (maps := as_maps(frame.iloc[:, at])) is not None:
-                frame.isetitem(at, pd.arrays.ArrowExtensionArray(maps))
-        table = pa.Table.from_pandas(frame, schema, preserve_index=False)
+    table = _from_pandas(frame, schema)
     for at, field in enumerate(table.schema):
         column = frame.iloc[:, at]
         is_inferred_date = schema is None and column.dtype == object and field.type == pa.date32()
@@ -313,14 +308,7 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
         elif is_inferred_date and any(hasattr(cell, "hour") for cell in column.dropna()):
             cells = pa.array(pd.to_datetime(column, utc=True).dt.tz_localize(None))
         elif pa.types.is_dictionary(field.type) and schema is None:
-            own = notes.get(field.name, "")  # pandas chooses the narrowest codes
-            codes = pa.type_for_alias(own if "int" in own else "int32")
-            codes = max(codes, field.type.index_type, key=lambda kind: kind.bit_width)
-            if (labels := field.type.value_type) == pa.null():
-                cells = pa.nulls(len(table), pa.dictionary(codes, pa.string(), column.cat.ordered))
-            else:
-                labels = pa.string() if own and labels == pa.large_string() else labels
-                cells = table[at].cast(pa.dictionary(codes, labels, field.type.ordered))
+            cells = _with_stable_codes(table[at], column, notes.get(field.name, ""))
         elif "not null" in str(field.type) and table[at].null_count:  # whose fields are null too
             cells = pa.array(table[at].to_pylist(), field.type)
         elif (is_stored := stored_nans(column)) is not None:
@@ -336,6 +324,33 @@ def to_arrow(frame: Any, schema: Any = None) -> Any:
     for at in held_columns(frame):  # pandas cannot parse the names of these dtypes
         notes["columns"][at]["numpy_type"] = "object"
     return table.replace_schema_metadata({**table.schema.metadata, b"pandas": json.dumps(notes)})
+
+
+def _from_pandas(frame: Any, schema: Any) -> Any:
+    """Convert a table to Arrow; if that fails, turn its object columns into maps in place."""
+    import pyarrow as pa
+
+    try:
+        return pa.Table.from_pandas(frame, schema, preserve_index=False)
+    except (pa.ArrowInvalid, pa.ArrowTypeError):
+        for at in (at for at, dtype in enumerate(frame.dtypes) if dtype == "object"):
+            if (maps := as_maps(frame.iloc[:, at])) is not None:
+                frame.isetitem(at, pd.arrays.ArrowExtensionArray(maps))
+        return pa.Table.from_pandas(frame, schema, preserve_index=False)
+
+
+def _with_stable_codes(cells: Any, column: Any, noted: str) -> Any:
+    """Return categories with codes of the noted type or int32; pandas chooses the narrowest."""
+    import pyarrow as pa
+
+    codes = pa.type_for_alias(noted if "int" in noted else "int32")
+    codes = max(codes, cells.type.index_type, key=lambda kind: kind.bit_width)
+    labels = cells.type.value_type
+    if labels == pa.null():
+        return pa.nulls(len(cells), pa.dictionary(codes, pa.string(), column.cat.ordered))
+    if noted and labels == pa.large_string():
+        labels = pa.string()
+    return cells.cast(pa.dictionary(codes, labels, cells.type.ordered))
 
 
 def has_far_dates(array: Any) -> bool:

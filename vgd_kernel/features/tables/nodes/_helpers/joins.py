@@ -44,7 +44,9 @@ def key_kind(values: Any) -> str:
         return "number"
     if kind.startswith("timedelta"):
         return "duration"
-    return "date" if "date" in kind else "text" if kind.startswith(("string", "mixed")) else kind
+    if "date" in kind:
+        return "date"
+    return "text" if kind.startswith(("string", "mixed")) else kind
 
 
 def has_clocks(values: Any) -> bool:
@@ -97,15 +99,7 @@ def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
         return [each.astype(object) for each in pair]
     kinds = {key_kind(each) for each in pair}
     if "date" in kinds:
-        pair = [
-            parse_times(iso_dates(each))
-            if each.dtype.kind != "M"
-            else pd.Series(pd.DatetimeIndex(each), each.index)
-            for each in pair
-        ]
-        if any(each.dt.tz is None for each in pair):
-            return [each.dt.tz_localize(None) for each in pair]
-        return [each.dt.tz_convert(pair[0].dt.tz) for each in pair]
+        return _date_keys(pair)
     if kinds in ({"time", "text"}, {"time", "duration"}):
         return [parse_durations(spell_cells(each)).astype("timedelta64[ns]") for each in pair]
     if kinds == {"duration"}:
@@ -117,6 +111,19 @@ def key_pair(first: Any, second: Any, ignore: Any = ()) -> list[Any]:
         same = common_type(*pair)
         return [key_text(each) for each in pair] if same[0].dtype.kind == "O" else same
     return pair
+
+
+def _date_keys(pair: list[Any]) -> list[Any]:
+    """Return two key columns as timestamps in one zone, or as local times if one has no zone."""
+    pair = [
+        parse_times(iso_dates(each))
+        if each.dtype.kind != "M"
+        else pd.Series(pd.DatetimeIndex(each), each.index)
+        for each in pair
+    ]
+    if any(each.dt.tz is None for each in pair):
+        return [each.dt.tz_localize(None) for each in pair]
+    return [each.dt.tz_convert(pair[0].dt.tz) for each in pair]
 
 
 def key_tables(left: Any, right: Any, on: Any, ignore: Any = ()) -> list[Any]:
@@ -186,19 +193,20 @@ def join_rows(left: Any, right: Any, on: list[str], how: str, ignore: Any = ()) 
         keyless = right_keys.loc[right_keys.isna().any(axis=1), ["right"]]
         pairs = pd.concat([pairs[["left", "right"]], keyless], ignore_index=True)
     result = take_rows(left, pairs["left"])
-    for name in on if how in ("right", "outer") else ():
-        sides = [left[name], right[name]]
-        kinds = {"text" if is_empty_text(x, name) else key_kind(x[name]) for x in (left, right)}
-        if kinds == {"text", "number"}:
-            sides = [key_text(side) for side in sides]
-        elif kinds == {"text", "date"}:
-            dates = [x if key_kind(x) == "date" else parse_times(iso_dates(x)) for x in sides]
-            is_complete = all(a.count() == b.count() for a, b in zip(dates, sides, strict=True))
-            sides = dates if is_complete else [key_text(side) for side in sides]
-        elif not pairs["left"].hasnans and sides[0].dtype == sides[1].dtype:
-            continue
-        both = append_rows(*(side.to_frame(name) for side in sides))
-        result[name] = take_rows(both, pairs["left"].fillna(pairs["right"] + len(left)))[name]
+    if how in ("right", "outer"):  # rows without a match take their keys from the right table
+        for name in on:
+            sides = [left[name], right[name]]
+            kinds = {"text" if is_empty_text(x, name) else key_kind(x[name]) for x in (left, right)}
+            if kinds == {"text", "number"}:
+                sides = [key_text(side) for side in sides]
+            elif kinds == {"text", "date"}:
+                dates = [x if key_kind(x) == "date" else parse_times(iso_dates(x)) for x in sides]
+                is_complete = all(a.count() == b.count() for a, b in zip(dates, sides, strict=True))
+                sides = dates if is_complete else [key_text(side) for side in sides]
+            elif not pairs["left"].hasnans and sides[0].dtype == sides[1].dtype:
+                continue
+            both = append_rows(*(side.to_frame(name) for side in sides))
+            result[name] = take_rows(both, pairs["left"].fillna(pairs["right"] + len(left)))[name]
     return add_matches(result, right.drop(columns=on), pairs["right"])
 
 

@@ -54,7 +54,10 @@ def order_kind(values: Any, is_compared: bool = False) -> str:
         return "duration" if is_compared and matching_share(values, CLOCK) else "text"
     if is_numeric_text(values):
         return "number"
-    if matching_share(values, r"\d{4}-\d\d-\d\d" + r"|\d\d:\d\d:\d\d" * (not is_compared)) == 1:
+    fixed_width = r"\d{4}-\d\d-\d\d"
+    if not is_compared:
+        fixed_width += r"|\d\d:\d\d:\d\d"
+    if matching_share(values, fixed_width) == 1:
         return "text"  # which gives the same order
     if not is_compared and have_one_notation(values):
         return "text"
@@ -178,8 +181,10 @@ def text_rank(values: Any, ignore_case: bool = False, strays: int = 1) -> Any:
         ranks = dictionary_ranks(words, ignore_case)
     if strays and (is_stray := (ranks < 0) & words.str.strip().ne("").to_numpy(bool)).any():
         others = dictionary_ranks(words[is_stray], ignore_case)
-        ranks = np.where(ranks < 0, -1, ranks + (others.max() + 1) * (strays < 0))
-        ranks[is_stray] = others + (ranks.max() + 1) * (strays > 0)
+        # Make room for the strays before the other values, or put them behind.
+        room = others.max() + 1 if strays < 0 else 0
+        ranks = np.where(ranks < 0, -1, ranks + room)
+        ranks[is_stray] = others if strays < 0 else others + (ranks.max() + 1)
     return ranks_by_row(ranks, codes, values.index)
 
 

@@ -199,9 +199,12 @@ def _fields_of(column: Any, keys: Any) -> Any:
             cells = [json.loads(cell or "null") for cell in cells]
     objects = []
     for cell in cells:
-        pairs = (
-            [] if cell is None else [*cell.items()] if isinstance(cell, dict) else with_pairs(cell)
-        )
+        if cell is None:
+            pairs = []
+        elif isinstance(cell, dict):
+            pairs = [*cell.items()]
+        else:
+            pairs = with_pairs(cell)
         if type(pairs) is not list or any(type(x) is not tuple or len(x) != 2 for x in pairs):
             raise ValueError(f'column "{column.name}" has other values than objects')
         objects.append({str(key): value for key, value in pairs})

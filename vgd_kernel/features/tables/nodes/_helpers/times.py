@@ -145,7 +145,10 @@ def plain_clocks(texts: Any) -> Any:
     """Rewrite +7:30 and 7 p.m. as 7:30:00 and 19:00:00."""
 
     def without_half(match: Any) -> str:
-        return f"{int(match[1]) % 12 + 12 * (match[3] in 'Pp')}{match[2] or ':00'}"
+        hour = int(match[1]) % 12
+        if match[3] in "Pp":
+            hour += 12
+        return f"{hour}{match[2] or ':00'}"
 
     if texts.str.contains(r"[AaPp]\.?[Mm]\.?$", na=False).any():
         pattern = r"^(0?\d|1[0-2])(:[\d:.]+)?\s?([AaPp])\.?[Mm]\.?$"

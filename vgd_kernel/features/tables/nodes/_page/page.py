@@ -37,6 +37,7 @@ def page_html(
     scripts = [plotly_script(has_maps=has_maps)] if figures else []
     numbers = [tile for tile in tiles if tile.kind == "number"]
     items = "".join(f"<li>{escape(warning)}</li>" for warning in warnings)
+    no_script = "<p>The charts require JavaScript. Open this file in a browser.</p>"
     lines = [
         '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">',
         f'<meta http-equiv="Content-Security-Policy" content="{_POLICY}">',
@@ -48,8 +49,7 @@ def page_html(
         items and f'<aside class="tile warnings"><h2>Check the data</h2><ul>{items}</ul></aside>',
         _row("numbers", numbers),
         *(_row("row", row) for row in _rows([t for t in tiles if t.kind != "number"], columns)),
-        "<noscript><p>The charts require JavaScript. Open this file in a browser.</p></noscript>"
-        * bool(figures),
+        f"<noscript>{no_script}</noscript>" if figures else "",
         '</main>\n<script type="application/json" id="figures">',
         json.dumps(data, separators=(",", ":")).replace("<", "\\u003c") + "</script>",
         *(f"<script>{_inert(script)}</script>" for script in (*scripts, _file("page.js"))),

@@ -147,8 +147,9 @@ def _extent(shape: tuple[int, int], rows: int, decimal: str) -> str:
         for shown, total, noun in ((rows, shape[0], "rows"), (MAX_COLUMNS, shape[1], "columns"))
         if total > shown
     ]
-    text = f"Showing the first {' and '.join(parts)}." if parts else "" if shape[0] else "No rows."
-    return text and f'<p class="quiet">{text}</p>'
+    if parts:
+        return f'<p class="quiet">Showing the first {" and ".join(parts)}.</p>'
+    return "" if shape[0] else '<p class="quiet">No rows.</p>'
 
 
 def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> list[str]:
@@ -174,7 +175,9 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
         clock = "" if moments.dt.normalize().equals(moments) else clock + " %Z"
         return ["" if cell is None else cell.strftime(f"%Y-%m-%d{clock}").strip() for cell in cells]
     texts = ["" if cell is None else str(cell) for cell in cells]
-    return [text[:_CELL_CHARACTERS] + "…" * (len(text) > _CELL_CHARACTERS) for text in texts]
+    return [
+        text[:_CELL_CHARACTERS] + "…" if len(text) > _CELL_CHARACTERS else text for text in texts
+    ]
 
 
 def _share_seconds(moments: pd.Series[Any]) -> bool:

@@ -164,6 +164,37 @@ class Translator:
                 kind = Term(value).type
                 return Term(value, decimal_math(self.term(left), symbol, self.term(right), kind))
             case ast.Call(
+                ast.Name("compare_exactly" | "compare_text" | "compare_clock" | "is_among")
+            ):
+                return self._comparison_call(node, value)
+            case ast.Call(ast.Name()):
+                return self._helper_call(node, value)
+            case ast.Compare(left, [sign], [right]):
+                sides = self.term(left), self._bound(right)
+                return compare(sign, *sides, value)
+            case ast.BinOp(left, sign, right):
+                return self._calculate(sign, self.term(left), self.term(right), value)
+            case ast.UnaryOp(ast.Invert(), operand):
+                return Term(value, ~self.term(operand).exact)
+            case ast.UnaryOp(ast.USub(), operand):
+                return self._calculate(ast.Mult(), self.term(operand), Term(-1), value)
+            case ast.Call(ast.Attribute(ast.Name("pd"), "Series"), [content]):
+                return self._series(self.term(content), value)
+            case ast.Call(
+                ast.Attribute(
+                    ast.Call(ast.Attribute(_, "concat"), [ast.List(items)]), "min" | "max" as name
+                )
+            ):
+                pick = pl.min_horizontal if name == "min" else pl.max_horizontal
+                return Term(value, pick(self.term(x).exact.cast(Term(value).type) for x in items))
+            case ast.Call(ast.Attribute(claim, "fillna"), [ast.Constant(False)]):
+                return Term(value, self.term(claim).raw, null_is_false=True)
+        return self._method(node, value)
+
+    def _comparison_call(self, node: ast.Call, value: Any) -> Term | None:
+        """Translate a call of one of the helpers that compare values."""
+        match node:
+            case ast.Call(
                 ast.Name("compare_exactly"), [left, ast.Constant(str(symbol)), right]
             ) if _are_comparable(self.value(left), self.value(right)):
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
@@ -178,6 +209,22 @@ class Translator:
             case ast.Call(ast.Name("is_among"), [column, numbers]) if _is_numeral(column):
                 listed = [int(x) for x in self.value(numbers) if abs(x) < LARGEST and x == int(x)]
                 return Term(value, self._integers(column).raw.is_in(listed), null_is_false=True)
+            case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
+                if isinstance(right, ast.Constant) and ":" in str(right.value):
+                    raise NotLowered("It compares text with a time.")
+                for side in (left, right) if hasattr(self.value(right), "name") else (left,):
+                    name = self.value(side).name
+                    self.checks.append(holds_words(name, is_compared=True))
+                self.is_row_wise = False
+                return compare(operator_of(symbol), self.term(left), self.term(right), value)
+            case ast.Call(ast.Name("compare_clock"), [text, ast.Constant("==" | "!="), *_]):
+                self.checks.append(spells_times_once(self.term(text).raw))
+                return self._in_batches(node, value)
+        return self._method(node, value)
+
+    def _helper_call(self, node: ast.Call, value: Any) -> Term | None:
+        """Translate a call of a helper that builds, converts or checks a column."""
+        match node:
             case ast.Call(ast.Name("repeat_decimal"), [content, *_]):
                 return self._repeated(self.term(content), value)
             case ast.Call(ast.Name("decimal_extreme"), [ast.Constant(str(name)), *items]) if (
@@ -192,17 +239,6 @@ class Translator:
                 value.dtype.kind == "M" and (days := self.term(column)).type == pl.Date
             ):
                 return Term(value, days.raw.cast(Term(value).type), days=days.raw)
-            case ast.Call(ast.Name("compare_text"), [left, ast.Constant(str(symbol)), right]):
-                if isinstance(right, ast.Constant) and ":" in str(right.value):
-                    raise NotLowered("It compares text with a time.")
-                for side in (left, right) if hasattr(self.value(right), "name") else (left,):
-                    name = self.value(side).name
-                    self.checks.append(holds_words(name, is_compared=True))
-                self.is_row_wise = False
-                return compare(operator_of(symbol), self.term(left), self.term(right), value)
-            case ast.Call(ast.Name("compare_clock"), [text, ast.Constant("==" | "!="), *_]):
-                self.checks.append(spells_times_once(self.term(text).raw))
-                return self._in_batches(node, value)
             case ast.Call(ast.Name("make_dates"), parts):
                 dates = self._in_batches(node, value)
                 has_parts = pl.all_horizontal(self.term(x).exact.is_not_null() for x in parts)
@@ -229,26 +265,6 @@ class Translator:
             ):
                 code = f"{name}({TABLE}['0'], {', '.join(map(ast.unparse, rest))})"
                 return self._parsed(code, self.term(column), value)
-            case ast.Compare(left, [sign], [right]):
-                sides = self.term(left), self._bound(right)
-                return compare(sign, *sides, value)
-            case ast.BinOp(left, sign, right):
-                return self._calculate(sign, self.term(left), self.term(right), value)
-            case ast.UnaryOp(ast.Invert(), operand):
-                return Term(value, ~self.term(operand).exact)
-            case ast.UnaryOp(ast.USub(), operand):
-                return self._calculate(ast.Mult(), self.term(operand), Term(-1), value)
-            case ast.Call(ast.Attribute(ast.Name("pd"), "Series"), [content]):
-                return self._series(self.term(content), value)
-            case ast.Call(
-                ast.Attribute(
-                    ast.Call(ast.Attribute(_, "concat"), [ast.List(items)]), "min" | "max" as name
-                )
-            ):
-                pick = pl.min_horizontal if name == "min" else pl.max_horizontal
-                return Term(value, pick(self.term(x).exact.cast(Term(value).type) for x in items))
-            case ast.Call(ast.Attribute(claim, "fillna"), [ast.Constant(False)]):
-                return Term(value, self.term(claim).raw, null_is_false=True)
         return self._method(node, value)
 
     def _bound(self, node: ast.expr) -> Term:

@@ -70,7 +70,7 @@ def _warning_if(condition: RowTest, warning: str, source: Query, probe: pd.DataF
     if condition.is_of_variety:
         check = Check(
             lambda _, table: table.select(n=values).drop_nulls().unique(),
-            lambda x: [warning] * (x.rows["n"].n_unique() > 1),
+            lambda x: [warning] if x.rows["n"].n_unique() > 1 else [],
         )
     else:
         count = values.sum()
