@@ -54,9 +54,12 @@ def append(
         return _append_csv(frame, data, path, options, escape_formulas=escape_formulas)
     text = data.decode("utf-8-sig").rstrip()
     if options.format == "jsonl" and not text.startswith("["):
-        text += "\n" * bool(text) + json_text(frame, lines=True)
+        if text:
+            text += "\n"
+        text += json_text(frame, lines=True)
     elif isinstance(rows := json.loads(text), list):
-        text = text[:-1] + "," * bool(rows and len(frame)) + json_text(frame)[1:]
+        comma = "," if rows and len(frame) else ""
+        text = text[:-1] + comma + json_text(frame)[1:]  # without the brackets between the lists
     else:
         raise ValueError("it does not contain a list of rows. Choose another file")
     write_text(text, path)
@@ -204,7 +207,8 @@ def _append_csv(
         has_commas = guesses["separator"] == ";" and (is_in_doubt or _COMMA_NUMBER.search(text))
         decimal = "," if has_commas else "."
     end = "\r\n" if text.partition("\n")[0].endswith("\r") else "\n"
-    text += end * (not text.endswith(("\n", "\r")))
+    if not text.endswith(("\n", "\r")):
+        text += end
     text += for_csv(frame, decimal, escape_formulas=escape_formulas).to_csv(
         sep=guesses["separator"], decimal=decimal, lineterminator=end, header=False, index=False
     )

@@ -57,23 +57,18 @@ def write_partitions(
     keeps_others = style.appends or style.keeps_partitions
     try:
         folder.mkdir(parents=True, exist_ok=True)
-        tables = filter(_is_table, partition_files(folder, options.guard))
-        old = {x for x in tables if is_partitioned(str(x.relative_to(folder)))}
-        for parent in sorted({x.parent.relative_to(folder) for x in old if keeps_others}):
-            keys = [part.partition("=")[0] for part in parent.parts if "=" in part]
-            if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:
-                text = f"The folder is partitioned by {listed(keys)}. Choose these, in order."
-                raise TableError(text, field="partitionBy")
-        formats = {SUFFIXES[suffix_of(x.name)] for x in old if keeps_others and x.suffix != ".txt"}
-        if formats and format not in formats:
-            text = f"The folder has {min(formats)} files, not {format}. Choose their format."
-            raise TableError(text, field="format")
-        models = (x for x in old if keeps_others and x.suffix == suffix and format == "parquet")
-        model = min(models, default=None)
+        old = _old_files(folder, options)
+        model = None
+        others_stay: set[Path] = set()
+        if keeps_others:
+            others_stay = {x.parent.relative_to(folder) for x in old}
+            _refuse_other_keys(others_stay, style)
+            _refuse_other_format(old, format)
+            if format == "parquet":  # new files get the column types of an old one
+                model = min((x for x in old if x.suffix == suffix), default=None)
         with tempfile.TemporaryDirectory(dir=folder, prefix=".draft-") as drafts:
             targets: dict[Path, Path] = {}
             is_emptied = False
-            others_stay = {x.parent.relative_to(folder) for x in old if keeps_others}
             for partition, rows in _partitions(batches, style.partition_by, warnings, others_stay):
                 if rows.empty and (targets or (old and keeps_others)):
                     continue
@@ -81,9 +76,8 @@ def write_partitions(
                     warnings.append(
                         f"The table has no rows, so all partitions of {name} were removed."
                     )
-                paths = (folder / partition / f"part-{at}{suffix}" for at in itertools.count())
-                target = next(
-                    x for x in paths if x not in targets and not (style.appends and x in old)
+                target = _free_path(
+                    folder / partition, suffix, targets, old if style.appends else ()
                 )
                 options.guard.check_path(target, write=True)
                 target.parent.mkdir(parents=True, exist_ok=True)
@@ -99,16 +93,51 @@ def write_partitions(
             old -= others
         elif not is_emptied:
             warnings += _removal_warning(folder, others)
-        for stale in () if style.appends else old - targets.keys():
-            options.guard.check_path(stale, write=True)
-            stale.unlink()
-            stale.with_name(f".{stale.name}.crc").unlink(missing_ok=True)  # Spark's checksum
-            with contextlib.suppress(OSError):  # it has other files
-                for parent in stale.relative_to(folder).parents[:-1]:
-                    (folder / parent).rmdir()
+        if not style.appends:
+            _remove_files(old - targets.keys(), folder, options)
     except OSError as error:
         raise TableError(f"Could not write {name}: {error.strerror or error}.") from error
     return list(dict.fromkeys(warnings))
+
+
+def _old_files(folder: Path, options: Options) -> set[Path]:
+    """Return the tables that are already in the folder's partitions."""
+    tables = filter(_is_table, partition_files(folder, options.guard))
+    return {x for x in tables if is_partitioned(str(x.relative_to(folder)))}
+
+
+def _refuse_other_keys(partitions: set[Path], style: Style) -> None:
+    """Raise `TableError` if the partitions that stay have other keys than the new ones."""
+    for parent in sorted(partitions):
+        keys = [part.partition("=")[0] for part in parent.parts if "=" in part]
+        if keys != [folder_name(key, None).partition("=")[0] for key in style.partition_by]:
+            text = f"The folder is partitioned by {listed(keys)}. Choose these, in order."
+            raise TableError(text, field="partitionBy")
+
+
+def _refuse_other_format(files: set[Path], format: str) -> None:
+    """Raise `TableError` if the files that stay have another format than the new ones."""
+    formats = {SUFFIXES[suffix_of(x.name)] for x in files if x.suffix != ".txt"}
+    if formats and format not in formats:
+        text = f"The folder has {min(formats)} files, not {format}. Choose their format."
+        raise TableError(text, field="format")
+
+
+def _free_path(folder: Path, suffix: str, new: Collection[Path], kept: Collection[Path]) -> Path:
+    """Return the first numbered path in a folder that neither a new nor a kept file has."""
+    paths = (folder / f"part-{at}{suffix}" for at in itertools.count())
+    return next(path for path in paths if path not in new and path not in kept)
+
+
+def _remove_files(files: set[Path], folder: Path, options: Options) -> None:
+    """Remove files, and the subfolders of `folder` that become empty."""
+    for stale in files:
+        options.guard.check_path(stale, write=True)
+        stale.unlink()
+        stale.with_name(f".{stale.name}.crc").unlink(missing_ok=True)  # Spark's checksum
+        with contextlib.suppress(OSError):  # it has other files
+            for parent in stale.relative_to(folder).parents[:-1]:
+                (folder / parent).rmdir()
 
 
 def _removal_warning(folder: Path, files: set[Path]) -> Iterator[str]:
@@ -177,7 +206,7 @@ def _refuse_other_code(new: Path, old: Path, others: Iterable[Path]) -> None:
 def _key_kind(column: pd.Series[Any]) -> str:
     """Return the kind of a column, telling timestamps from dates."""
     if column.dtype.name.startswith(("datetime64", "timestamp")):
-        return "timestamps" + " with a time zone" * bool(column.dt.tz)
+        return "timestamps with a time zone" if column.dt.tz else "timestamps"
     return kind_of(column)
 
 
@@ -207,26 +236,15 @@ def _partitions(
             continue
         Table("table", frame).need(keys, "partitionBy")
         kinds |= {key: _key_kind(frame[key]) for key in keys if frame[key].count()}
-        if len(keys) == frame.shape[1]:
-            text = "All columns are partition columns. Leave at least one for the files."
-            raise TableError(text, field="partitionBy")
-        for key in keys:
-            if frame[key].dtype.kind == "O" and kinds.get(key) == "other" and frame[key].count():
-                text = f"Column {quoted(key)} has values that cannot name a folder."
-                raise TableError(
-                    f"{text} Partition by text, numbers or dates.", field="partitionBy"
-                )
+        _refuse_unfit_keys(frame, keys, kinds)
         if frame.empty:  # a file without rows keeps the folder readable
             yield Path(*(folder_name(key, None) for key in keys)), frame.drop(columns=list(keys))
         are_text = [kind_of(frame[key]) == "text" for key in keys]
         existing = {_identity(path, are_text): path for path in sorted(others)}
         for values, rows in frame.groupby(list(keys), dropna=False, observed=True):
-            own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
-            cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
-            for at, key in enumerate(keys):
-                if key not in dated and type(own[at]) is pd.Timestamp:
-                    cells[at] = str(own[at])  # midnight too, or it is read as a date
-                texts[key].add(cells[at])
+            cells = _key_texts(keys, values, dated)
+            for key, cell in zip(keys, cells, strict=True):
+                texts[key].add(cell)
             path = Path(*map(folder_name, keys, cells))
             if path not in others and (alike := existing.get(_identity(path, are_text))):
                 _refuse_other_code(path, alike, others)
@@ -235,11 +253,39 @@ def _partitions(
     for key, part in (pair for path in others for pair in zip(keys, path.parts, strict=False)):
         if kinds.get(key) == "text" and NULL not in part:
             texts[key].add(unquote(part.partition("=")[2]))
-    warnings += [
+    warnings += _key_warnings(texts, kinds)
+
+
+def _refuse_unfit_keys(frame: pd.DataFrame, keys: tuple[str, ...], kinds: dict[str, str]) -> None:
+    """Raise `TableError` if the keys leave no column for the files, or cannot name folders."""
+    if len(keys) == frame.shape[1]:
+        text = "All columns are partition columns. Leave at least one for the files."
+        raise TableError(text, field="partitionBy")
+    for key in keys:
+        if frame[key].dtype.kind == "O" and kinds.get(key) == "other" and frame[key].count():
+            text = f"Column {quoted(key)} has values that cannot name a folder."
+            raise TableError(f"{text} Partition by text, numbers or dates.", field="partitionBy")
+
+
+def _key_texts(keys: tuple[str, ...], values: Iterable[Any], dated: set[str]) -> list[str | None]:
+    """Spell a group's values for its folders; `dated` keys have plain dates in the old folders."""
+    own: list[Any] = [x.item() if hasattr(x, "item") else x for x in values]
+    cells = [None if pd.isna(x) else value_text(spell_cell(x)) for x in own]
+    for at, key in enumerate(keys):
+        if key not in dated and type(own[at]) is pd.Timestamp:
+            cells[at] = str(own[at])  # midnight too, or it is read as a date
+    return cells
+
+
+def _key_warnings(texts: dict[str, set[str | None]], kinds: dict[str, str]) -> list[str]:
+    """Return a warning for each key that will be read back differently from its folder names."""
+    warnings = [
         f"Column {quoted(key)} has no type in folder names, so it will not be read back as {kind}."
         ' Set its type in "read table".'
         for key, kind in kinds.items()
         if _key_kind(typed_values([*texts[key]]).drop_null().to_pandas()) != kind
     ]
-    for key in (key for key in keys if NULL in texts[key]):
-        warnings.append(f"In column {quoted(key)}, {NULL} will be read back as an empty cell.")
+    for key, own in texts.items():
+        if NULL in own:
+            warnings.append(f"In column {quoted(key)}, {NULL} will be read back as an empty cell.")
+    return warnings

@@ -71,7 +71,8 @@ def duration_text(duration: datetime.timedelta) -> str:
     seconds, rest = divmod(abs(duration) // datetime.timedelta(microseconds=1), 10**6)
     clock = f"{seconds // 3600:02}:{seconds // 60 % 60:02}:{seconds % 60:02}"
     fraction = f".{rest:06}{getattr(abs(duration), 'nanoseconds', 0):03}"
-    return "-" * (duration.days < 0) + clock + fraction.rstrip("0").rstrip(".")
+    sign = "-" if duration.days < 0 else ""
+    return sign + clock + fraction.rstrip("0").rstrip(".")
 
 
 def cells_of(column: pd.Series) -> list[Any]:
@@ -223,10 +224,11 @@ def write_rows(
             f"The table is named {table}, because SQLite ignores the case of names, and the file "
             f"has another table like {sql_name(sheet)}. Choose another name."
         )
-    if not appends:
+    if not appends and not notes:
         query = "SELECT name FROM sqlite_master WHERE name = ?1 COLLATE NOCASE AND name != ?1"
-        for (other,) in database.execute(query, [sheet]).fetchall() if not notes else ():
+        for (other,) in database.execute(query, [sheet]).fetchall():
             notes.append(f'Table "{other}" was replaced by {table}, because SQLite ignores case.')
+    if not appends:
         database.execute(f"DROP TABLE IF EXISTS {table}")
     owner = json.dumps(sheet).replace("/", r"\u002f")
     definition = f"/* sheet {owner} */ ({', '.join(columns)})"

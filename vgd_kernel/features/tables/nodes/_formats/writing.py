@@ -109,7 +109,12 @@ class Style:
                 "one. Leave it on: other formats store text unchanged.",
                 field="escapeFormulas",
             )
-        usual = "\t" if suffix in (".tsv", ".tab") else ";" if self.decimal == "," else ","
+        if suffix in (".tsv", ".tab"):
+            usual = "\t"
+        elif self.decimal == ",":
+            usual = ";"
+        else:
+            usual = ","
         sheet = self.sheet or ("Sheet1" if format == "excel" else Path(name).stem)
         return replace(
             self,
@@ -233,9 +238,8 @@ def _refuse_mixed(frame: pd.DataFrame, style: Style, name: str) -> None:
             seen = named_cells(column.iloc[: odd + 1], np.arange(odd + 1) == odd)
             if len(before := column.iloc[:odd].dropna()):
                 seen += f", below {quoted(before.iloc[0])}"
-                seen += " (only one of them is text)" * (
-                    isinstance(before.iloc[0], str) != isinstance(column.iloc[odd], str)
-                )
+                if isinstance(before.iloc[0], str) != isinstance(column.iloc[odd], str):
+                    seen += " (only one of them is text)"
             raise TableError(
                 f"Could not write {name}: column {quoted(label)} contains {seen}, but "
                 f"{style.format.title()} requires a single supported type per column. Convert the "
@@ -299,8 +303,9 @@ def _store(
         titles = sheet_titles(old)
         title = title_for(configured.sheet, titles)
         if title != configured.sheet:
+            remark = " (with the final space)" if title.endswith(" ") else ""
             warnings.append(
-                f'The sheet is named "{title}"{" (with the final space)" * title.endswith(" ")}, '
+                f'The sheet is named "{title}"{remark}, '
                 "because Excel allows 31 characters, ignores case and forbids \\ / * ? : [ ]. "
                 "Choose another name."
             )
@@ -347,9 +352,10 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     arguments = "".join(f", {key}={literal(value)}" for key, value in style.arguments().items())
     if style.format == "sqlite":
         imports.append("from contextlib import closing")
+        appends = ", appends=True" if style.appends else ""
         lines = [
             f"with closing(sqlite3.connect({path})) as database, database:\n"
-            f"    write_rows({table}, database, {sheet}{', appends=True' * style.appends})"
+            f"    write_rows({table}, database, {sheet}{appends})"
         ]
     elif style.format == "excel":
         try:
