@@ -159,7 +159,7 @@ def _plain(part: Any, root: Mapping[str, Any]) -> dict[str, Any]:
 
 def _drawn(name: str, part: Mapping[str, Any], is_required: bool) -> dict[str, Any]:
     kind, choices = part.get("type"), part.get("enum")
-    notes = [str(part.get("description", ""))[:500].strip(), "Required." * is_required]
+    notes = [str(part.get("description", ""))[:500].strip(), "Required." if is_required else ""]
     if notes[0][-1:].isalnum():
         notes[0] += "."
     if part.get("default") is not None:

@@ -201,7 +201,8 @@ class OpenTasks:
         first_s, polls, last_code = 0.25, 0, ""
         while True:
             follows = pieces.is_heard or not (task.id or push)
-            options = {"push": push, "patience_s": patience_s * follows, "said": task.said}
+            wait_s = patience_s if follows else 0.0
+            options = {"push": push, "patience_s": wait_s, "said": task.said}
             if task.id:
                 call = agent.call_of(f"task:{task.id}", **options)
             else:
@@ -242,7 +243,8 @@ class OpenTasks:
         task = msg.get("task")
         if isinstance(task, dict) and task.get("agent") == self._agent.link.target.address.url:
             waits = str(task.get("state")).endswith("-required")
-            return {"contextId": str(task.get("contextId")), "taskId": str(task.get("id")) * waits}
+            task_id = str(task.get("id")) if waits else ""
+            return {"contextId": str(task.get("contextId")), "taskId": task_id}
         return {"contextId": str(msg.get("session") or "")}
 
     def _remember(self, task: _Task) -> None:
@@ -265,4 +267,5 @@ class OpenTasks:
 
     def _show(self) -> None:
         count = len(self._open)
-        self._caller.show(f"{count} open task{'s' * (count > 1)}" if count else "")
+        noun = "tasks" if count > 1 else "task"
+        self._caller.show(f"{count} open {noun}" if count else "")

@@ -70,7 +70,7 @@ class McpResource(CallingNode):
                 )
             uri = _VARIABLE.sub(
                 lambda match: quote(
-                    str(values[match[2]]), safe=":/?#[]@!$&'()*+,;=" * len(match[1])
+                    str(values[match[2]]), safe=":/?#[]@!$&'()*+,;=" if match[1] else ""
                 ),
                 template,
             ) or str(msg.get("uri") or "")

@@ -96,7 +96,7 @@ class McpTool(CallingNode):
                 ctx.log(str(error), level="warn")
                 server.link.try_now()  # this check must not open the circuit
             else:
-                calling.caller.show("tool not found" * is_gone, is_problem=is_gone)
+                calling.caller.show("tool not found" if is_gone else "", is_problem=is_gone)
 
         ctx.share(SimpleNamespace(tools=tools))
         if own:

@@ -115,19 +115,11 @@ def _tools(
         instance = {"id": first, "type": f"subflow:{place['id']}", "z": tab, "x": x, "y": y}
         flow.insert({**instance, "wires": [[] for _ in place["out"]]})
     nodes = [entry for entry in flow if entry.get("z") == tab and not entry.get("d")]
-    of_agents = {id for entry in flow if has_type(entry, "agent") for id in entry.get("tools", ())}
-    own = [e["id"] for e in nodes if has_type(e, *_OFFERED) and e["id"] not in of_agents]
-    subflows = {entry.get("name") for entry in flow if entry["type"] == "subflow"}
-    own = [id for id in own if flow.entry(id).get("name") not in subflows]  # those have offers
+    own = _offered_nodes(flow, nodes)
     if own and first is None:
         return own
     workers = {e["id"]: e for e in nodes if e.get("wires") and _has_input(flow, e)}
-    if first is None:
-        inner = (e for e in nodes if e["id"] in workers or has_type(e, *_OFFERED, *_LISTENERS))
-        fed = {target for entry in inner for _, target in wires_of(entry)}
-        start = _only([entry for id, entry in workers.items() if id not in fed], "input")
-    else:
-        start = flow.find(first)
+    start = _first_node(nodes, workers) if first is None else flow.find(first)
     reached = [flow.entry(id) for id in sorted(nodes_of(flow, start["id"], "from"))]
     ends: list[tuple[str, int]] = []
     if last is not None or not any(e.get("mode") == "return" for e in reached):
@@ -135,21 +127,47 @@ def _tools(
             entry for entry in reached if entry["id"] in workers and _open_ports(entry, workers)
         ]
         end = _only(behind, "output") if last is None else flow.find(last)
-        ends = [(end["id"], port) for port in _open_ports(end, workers) or range(len(end["wires"]))]
-        ends = ends or [
-            (e["id"], port) for e in nodes for port, to in wires_of(e) if to == end["id"]
-        ]
+        ends = _result_ports(end, nodes, workers)
     x, y = flow._free_spot(max(start["x"] - 200, 100), start["y"], "tool")
     tool_type = flow.registry.builtin_name("tool")
     tool = flow.add(tool_type, z=tab, x=x, y=y, name=name, description=about, any_payload=True)
     flow.wire(tool.id, start["id"])
     if ends:
-        before = flow.entry(ends[0][0])
-        x, y = flow._free_spot(before["x"] + 200, before["y"], "link out")
-        back = flow.add("link out", z=tab, x=x, y=y, mode="return")
-        for source, port in ends:
-            flow.wire(source, back.id, port=port)
+        _add_return(flow, tab, ends)
     return [tool.id]
+
+
+def _offered_nodes(flow: BaseFlow, nodes: list[Entry]) -> list[str]:
+    """Return the IDs of the nodes that can be published as they are, except agents' tools."""
+    of_agents = {id for entry in flow if has_type(entry, "agent") for id in entry.get("tools", ())}
+    own = [e["id"] for e in nodes if has_type(e, *_OFFERED) and e["id"] not in of_agents]
+    subflows = {entry.get("name") for entry in flow if entry["type"] == "subflow"}
+    return [id for id in own if flow.entry(id).get("name") not in subflows]  # those have offers
+
+
+def _first_node(nodes: list[Entry], workers: dict[str, Entry]) -> Entry:
+    """Return the one worker that no other worker, offered node or listener sends to."""
+    inner = (e for e in nodes if e["id"] in workers or has_type(e, *_OFFERED, *_LISTENERS))
+    fed = {target for entry in inner for _, target in wires_of(entry)}
+    return _only([entry for id, entry in workers.items() if id not in fed], "input")
+
+
+def _result_ports(
+    end: Entry, nodes: list[Entry], workers: dict[str, Entry]
+) -> list[tuple[str, int]]:
+    """Return the outputs that carry the result: the last node's, or else those wired to it."""
+    if ports := _open_ports(end, workers) or range(len(end["wires"])):
+        return [(end["id"], port) for port in ports]
+    return [(e["id"], port) for e in nodes for port, to in wires_of(e) if to == end["id"]]
+
+
+def _add_return(flow: BaseFlow, tab: str, ends: list[tuple[str, int]]) -> None:
+    """Add a *link out* node that returns the messages of these outputs to the caller."""
+    before = flow.entry(ends[0][0])
+    x, y = flow._free_spot(before["x"] + 200, before["y"], "link out")
+    back = flow.add("link out", z=tab, x=x, y=y, mode="return")
+    for source, port in ends:
+        flow.wire(source, back.id, port=port)
 
 
 def _has_input(flow: BaseFlow, entry: Entry) -> bool:

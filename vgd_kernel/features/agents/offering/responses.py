@@ -168,7 +168,8 @@ def answer_of(msg: Message, ctx: Context) -> Answer:
     payload = msg.get("payload")
     is_blank = isinstance(payload, str) and not payload.strip()
     notes = [NO_RESULT] if is_blank or payload is None or payload is UNDEFINED else []
-    notes += [TRUNCATED] * (msg.get("truncated") is True)
+    if msg.get("truncated") is True:
+        notes.append(TRUNCATED)
     payload = _with_labels(payload, ctx, notes, ())
     if isinstance(payload, (str, bytes, bytearray)):
         check_size(len(payload))  # before it is copied
@@ -193,7 +194,8 @@ def _with_labels(value: Any, ctx: Context, notes: list[str], parents: tuple[int,
     value = value.getvalue() if isinstance(value, io.StringIO) else named_row(value)
     if isinstance(value, tuple) and hasattr(value, "_fields"):
         note = f"[Each {type(value).__name__} tuple lists the fields {list(value._fields)}]"
-        notes += [note] * (note not in notes)
+        if note not in notes:
+            notes.append(note)
     if isinstance(value, (dict, list, tuple)):
         if id(value) in parents or len(parents) >= MAX_DEPTH:
             return value

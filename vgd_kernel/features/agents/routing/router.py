@@ -258,10 +258,13 @@ class NodeCaller:
 
     def _show(self) -> None:
         (note, is_problem), count = self._note, len(self._letters or ())
-        letters = f"{count} dead letter{'s' * (count > 1)}" if count else ""
+        noun = "letters" if count > 1 else "letter"
+        letters = f"{count} dead {noun}" if count else ""
         text = ", ".join(filter(None, (note or self._failure, letters)))
         is_red = is_problem or count or self._failure
-        status = (("red", "ring", text) if is_red else ("blue", "dot", text)) if text else ()
+        status: tuple[Any, ...] = ()
+        if text:
+            status = ("red", "ring", text) if is_red else ("blue", "dot", text)
         if status != self._status:
             self._status = status
             self._ctx.status(*status)
