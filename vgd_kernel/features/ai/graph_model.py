@@ -58,8 +58,11 @@ def is_drawn(entry: Mapping[str, Any]) -> bool:
 
 def source_of(entry: Mapping[str, Any]) -> str:
     """Return the source of a node's graph, inferred from its other fields if it is unset."""
-    implied = "import" if entry.get("graph") else "code" if entry.get("code") else "drawn"
-    return str(entry.get("source") or implied)
+    if source := entry.get("source"):
+        return str(source)
+    if entry.get("graph"):
+        return "import"
+    return "code" if entry.get("code") else "drawn"
 
 
 def find_graphs(flow: Expanded) -> dict[str, GraphShape]:
@@ -107,9 +110,11 @@ def _surroundings(flow: Expanded, entry: Mapping[str, Any]) -> Iterator[str]:
 
 def _ports(entry: Mapping[str, Any]) -> list[list[str]]:
     wires = entry.get("wires")
+    if not isinstance(wires, list):
+        return []
     return [
         [target for target in port if isinstance(target, str)] if isinstance(port, list) else []
-        for port in (wires if isinstance(wires, list) else ())
+        for port in wires
     ]
 
 

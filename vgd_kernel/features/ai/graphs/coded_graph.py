@@ -194,7 +194,7 @@ class WrittenProgram:
                 return {"messages": [*await self._repairs(config), *earlier, *attached, question]}
             if not self._can_forget:
                 self._ctx.log("msg.reset needs messages that use add_messages.", level="warn")
-            cleared = [RemoveMessage(REMOVE_ALL_MESSAGES)] * self._can_forget
+            cleared = [RemoveMessage(REMOVE_ALL_MESSAGES)] if self._can_forget else []
             return {"messages": [*cleared, *system_turns(msg.get("system")), *attached, question]}
         if isinstance(self.graph.output_channels, str) or isinstance(payload, (dict, BaseModel)):
             return payload
@@ -367,7 +367,9 @@ class WrittenProgram:
         """Return the final state, the interrupts, and the last step."""
         state, step = None, ""
         interrupts: list[Interrupt] = []
-        modes: list[Any] = ["values", "updates", *["messages"] * pieces.is_heard]
+        modes: list[Any] = ["values", "updates"]
+        if pieces.is_heard:
+            modes.append("messages")
         async for mode, event in self.graph.astream(
             input, config, context=self._context(msg), stream_mode=modes, durability=durability
         ):
@@ -533,7 +535,8 @@ def _exchanges(messages: list[Any]) -> list[list[Any]]:
     for each in messages:
         if each.type == "human" and exchanges[-1]:
             exchanges.append([])
-        exchanges[-1] += [each] * (each.type != "system")
+        if each.type != "system":
+            exchanges[-1].append(each)
     return exchanges
 
 

@@ -100,7 +100,7 @@ class DrawnGraph:
             if id == shape.start and not wrap:
                 continue
             targets = [names[target] for target in shape.targets(id)]
-            ends = [END] * (not ports or not all(ports))
+            ends = [] if ports and all(ports) else [END]
             action = self._begin if id == shape.start else self._action(id, is_shown=bool(wrap))
             graph.add_node(
                 names[id],
@@ -173,7 +173,7 @@ class DrawnGraph:
             if sent and (is_shown or not letters):
                 update["msg"] = sent[-1][1]
             is_left = len(mine) > len(taken) or bool(outcome.questions)
-            return self._command(id, update, letters, [again] * is_left)
+            return self._command(id, update, letters, [again] if is_left else [])
 
         return step
 

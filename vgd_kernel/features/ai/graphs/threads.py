@@ -408,7 +408,11 @@ class ThreadRunner:
         text = ", ".join(f"{counts[status]} {status}" for status in statuses if counts[status])
         if text != self._shown:
             self._shown = text
-            fill: Any = "red" if counts["failed"] else "yellow" if counts["waiting"] else "blue"
+            fill: Any = "blue"
+            if counts["failed"]:
+                fill = "red"
+            elif counts["waiting"]:
+                fill = "yellow"
             self._ctx.status(*((fill, "dot", text) if text else ()))
 
 

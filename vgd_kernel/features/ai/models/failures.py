@@ -61,71 +61,88 @@ def explain(error: Exception, settings: ModelSettings) -> ModelError:
     """Return the error to report for one that a provider's library raised."""
     if isinstance(error, ModelError):
         return error
-    where = settings.url or "the provider"
-    status, unexplained = _status(error), 0
+    status = _status(error)
     kinds = " ".join(kind.__name__ for kind in type(error).__mro__)
     whole = f"{kinds} {error} {detail(error, settings)}"
+    cause = _key_problem(status, kinds, whole, settings)
+    if cause is None and status < 500 and _FILTERED.search(whole):
+        return filtered(detail(error, settings)[:MAX_DETAIL_CHARS])
+    cause = cause or _request_problem(status, kinds, whole, settings)
+    unexplained = 0
+    if cause is None and status >= 300:
+        cause = "refused", f"{_where(settings)} rejected the request with status {status}."
+        unexplained = status
+    code, text = cause or _connection_problem(error, kinds, settings)
+    text += f" ({detail(error, settings)[:MAX_DETAIL_CHARS]})"
+    return ModelError(text, code=code, status=unexplained)
+
+
+def _where(settings: ModelSettings) -> str:
+    return settings.url or "the provider"
+
+
+def _key_problem(
+    status: int, kinds: str, whole: str, settings: ModelSettings
+) -> tuple[str, str] | None:
+    """Return the error code and text if the credentials are missing or invalid."""
     is_bad_key = status == 401 or (status in (400, 403) and _BAD_KEY.search(whole))
     if settings.provider == "bedrock" and (is_bad_key or "Credential" in kinds):
-        code, text = (
-            "key",
-            "The AWS credentials are missing or invalid. Enter them in the chat model.",
-        )
-    elif is_bad_key:
+        return "key", "The AWS credentials are missing or invalid. Enter them in the chat model."
+    if is_bad_key:
         seen = "rejected the API key" if settings.key else "requires an API key"
-        code, text = "key", f"{where} {seen}. Enter a valid key in the chat model."
-    elif status < 500 and _FILTERED.search(whole):
-        return filtered(detail(error, settings)[:MAX_DETAIL_CHARS])
-    elif status == 403 and not _NO_CREDIT.search(whole):
-        code, text = (
-            "model",
-            (
-                f'{where} denied access to the model "{settings.model}". Check that your account '
-                "and region may use it, or choose another model."
-            ),
+        return "key", f"{_where(settings)} {seen}. Enter a valid key in the chat model."
+    return None
+
+
+def _request_problem(
+    status: int, kinds: str, whole: str, settings: ModelSettings
+) -> tuple[str, str] | None:
+    """Return the error code and text if the provider's response has a known cause."""
+    where = _where(settings)
+    if status == 403 and not _NO_CREDIT.search(whole):
+        return "model", (
+            f'{where} denied access to the model "{settings.model}". Check that your account '
+            "and region may use it, or choose another model."
         )
-    elif status == 402 or _NO_CREDIT.search(whole):
-        code, text = "quota", f"The account at {where} is out of credit. Add credit to continue."
-    elif status == 413 or _TOO_LARGE.search(whole):
-        code, text = "context", f"The request is too large for {where}. Shorten the prompt."
-    elif status == 429:
-        code, text = (
+    if status == 402 or _NO_CREDIT.search(whole):
+        return "quota", f"The account at {where} is out of credit. Add credit to continue."
+    if status == 413 or _TOO_LARGE.search(whole):
+        return "context", f"The request is too large for {where}. Shorten the prompt."
+    if status == 429:
+        return (
             "rate-limit",
             f"{where} is rate limiting requests. Reduce the number of concurrent requests.",
         )
-    elif "ContextOverflow" in kinds or _OVERFLOW.search(whole):
-        code, text = (
-            "context",
-            (
-                "The prompt exceeds the model's context window. Shorten it, retrieve fewer "
-                "passages, or increase the context size."
-            ),
+    if "ContextOverflow" in kinds or _OVERFLOW.search(whole):
+        return "context", (
+            "The prompt exceeds the model's context window. Shorten it, retrieve fewer "
+            "passages, or increase the context size."
         )
-    elif _NO_TOOLS.search(whole):
-        code, text = "no-tools", str(ignores_tools(settings))
-    elif _NO_IMAGES.search(whole):
-        code, text = "refused", "This model does not accept images. Choose a vision model."
-    elif status == 404 or "model identifier is invalid" in whole:
-        code, text = (
+    if _NO_TOOLS.search(whole):
+        return "no-tools", str(ignores_tools(settings))
+    if _NO_IMAGES.search(whole):
+        return "refused", "This model does not accept images. Choose a vision model."
+    if status == 404 or "model identifier is invalid" in whole:
+        return (
             "model",
             f'{where} has no model "{settings.model}". Check the model name and the URL.',
         )
-    elif status >= 500 or status in (408, 409):
-        code, text = "server", f"{where} failed with status {status}. Try again later."
-    elif status >= 300:
-        code, text = "refused", f"{where} rejected the request with status {status}."
-        unexplained = status
-    elif _is_unconnected(error):
-        code, text = "unreachable", f"Cannot reach {where}. Start the server, or check the URL."
-    elif re.search(
+    if status >= 500 or status in (408, 409):
+        return "server", f"{where} failed with status {status}. Try again later."
+    return None
+
+
+def _connection_problem(error: Exception, kinds: str, settings: ModelSettings) -> tuple[str, str]:
+    """Return the error code and text of a failure without an HTTP error status."""
+    where = _where(settings)
+    if _is_unconnected(error):
+        return "unreachable", f"Cannot reach {where}. Start the server, or check the URL."
+    if re.search(
         "Connection|Transport|JSONDecode|APIError|APIStatus|ValueError|Protocol|Stream|Checksum",
         kinds,
     ):
-        code, text = "cut", str(incomplete(settings))
-    else:
-        code, text = "refused", f"The request to {where} failed with {type(error).__name__}."
-    text += f" ({detail(error, settings)[:MAX_DETAIL_CHARS]})"
-    return ModelError(text, code=code, status=unexplained)
+        return "cut", str(incomplete(settings))
+    return "refused", f"The request to {where} failed with {type(error).__name__}."
 
 
 def is_overflow(error: Exception) -> bool:

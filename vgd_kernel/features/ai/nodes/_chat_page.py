@@ -99,8 +99,9 @@ class ChatPage:
     @property
     def _max_bytes(self) -> int:
         config = self._chat.config
-        file_bytes = IMAGE_BYTES * config.images
-        file_bytes += DOCUMENT_BYTES * self._chat.takes_documents(is_visitor=True)
+        file_bytes = IMAGE_BYTES if config.images else 0
+        if self._chat.takes_documents(is_visitor=True):
+            file_bytes += DOCUMENT_BYTES
         # a character is at most two escapes of six bytes
         return 12 * config.most_characters + file_bytes * 4 // 3 + 4096
 

@@ -118,7 +118,9 @@ class ChatTurn:
         self.is_untrusted |= bool(self.sources or msg.get("untrusted"))
 
     def add_usage(self, usage: Any) -> None:
-        for key in ("input_tokens", "output_tokens", "cost") if isinstance(usage, Mapping) else ():
+        if not isinstance(usage, Mapping):
+            return
+        for key in ("input_tokens", "output_tokens", "cost"):
             amount = usage.get(key)
             if isinstance(amount, (int, float)) and 0 <= amount < float("inf"):
                 self.usage[key] = self.usage.get(key, 0) + amount

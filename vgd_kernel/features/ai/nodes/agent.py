@@ -473,7 +473,7 @@ class AgentLoop:
             )
 
     def _show_waiting(self, count: int) -> None:
-        notes = [f"{count} waiting for approval"] * bool(count)
+        notes = [f"{count} waiting for approval"] if count else []
         notes += [f"{node} unavailable" for node in self._unavailable]
         self._ctx.status(*(("yellow", "ring", " · ".join(notes)) if notes else ()))
 
