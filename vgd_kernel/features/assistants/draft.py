@@ -168,8 +168,9 @@ class Editor:
         placed = filter(is_placed, map(flow.entry, reached))
         followers = [entry for entry in placed if entry["x"] > x - STEP_X and not entry.get("g")]
         shift = max((x + STEP_X - entry["x"] for entry in followers), default=0)
-        for entry in followers if shift > 0 else ():
-            flow.update(entry["id"], {"x": entry["x"] + shift})
+        if shift > 0:
+            for entry in followers:
+                flow.update(entry["id"], {"x": entry["x"] + shift})
 
     def _default_tab(self) -> str:
         if first_tab(self._flow) is None:

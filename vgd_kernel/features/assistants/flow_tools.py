@@ -65,8 +65,9 @@ def describe_node_type(client: Workspace, type: str, full: bool = False) -> Any:
             fields = {k: v for k, v in kind["schema"].get("properties", {}).items() if k != "name"}
             schema = {"properties": fields, "$defs": kind["schema"].get("$defs")}
             lean = facts["schema"] = _without_layout(schema, full=full)
-            for field in () if full else lean["properties"].values():
-                _inline_items(field, lean)
+            if not full:
+                for field in lean["properties"].values():
+                    _inline_items(field, lean)
             omitted = _when_omitted(type, kind["defaults"])
             return facts | ({"when_omitted": omitted} if omitted else {})
     types = {snake_case(kind["type"]): repr(kind["type"]) for kind in palette}
@@ -120,10 +121,13 @@ def _inline_items(field: dict[str, Any], schema: dict[str, Any]) -> None:
 
 def _when_omitted(type: str, defaults: dict[str, Any]) -> dict[str, Any]:
     """Return the values that Node-RED assumes for missing fields, where a new node's differ."""
-    cls, assumed = installed().get(type), {}
-    for key, default in defaults.items() if cls and cls.follows_node_red() else ():
+    cls = installed().get(type)
+    if not cls or not cls.follows_node_red():
+        return {}
+    assumed = {}
+    for key, default in defaults.items():
         others = {name: value for name, value in defaults.items() if name != key}
-        if cls and (value := cls.load(others).to_raw().get(key)) != default:
+        if (value := cls.load(others).to_raw().get(key)) != default:
             assumed[key] = value
     return assumed
 
