@@ -132,6 +132,8 @@ def _cut(was: Any, now: Any) -> tuple[Any, Any]:
         if not isinstance(value, str):
             return value
         end = start + MAX_CHARACTERS
-        return f"{'…' * (start > 0)}{value[start:end]}{'…' * (len(value) > end)}"
+        prefix = "…" if start > 0 else ""
+        suffix = "…" if len(value) > end else ""
+        return f"{prefix}{value[start:end]}{suffix}"
 
     return cut(was), cut(now)

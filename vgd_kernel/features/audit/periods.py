@@ -98,7 +98,9 @@ def _period(words: str, now: datetime) -> Period:
         for number, each in enumerate(names):
             if name in (each, each[:3]):
                 back = (present - number) % len(names)
-                return _whole(unit, now, back=back or len(names) * (name != words))
+                if not back and name != words:  # on a Monday, "last monday" is a week ago
+                    back = len(names)
+                return _whole(unit, now, back=back)
     with contextlib.suppress(ValueError):
         duration = re.sub(r"^(the )?(last|past) | ago$", "", words)
         first = _shifted(now, "second", -parse_duration(duration, allow_bare=False))
