@@ -201,6 +201,7 @@ def open_archive(
 def check_archive(archive: Archive) -> Summary:
     """Verify an archive without writing anything; raise `BackupError` if it is corrupt."""
     for _, _, member in archive.members():
-        for _ in archive.blocks(member) if member.isreg() else ():
-            pass
+        if member.isreg():
+            for _ in archive.blocks(member):
+                pass
     return archive.summary()

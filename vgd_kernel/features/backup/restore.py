@@ -162,7 +162,9 @@ class Stage:
 
     def _finish_folders(self, places: Iterable[Path]) -> None:
         for place in places:  # ~/.local/state is in no part, and must be its owner's
-            for above in place.parents if place in self._folders else ():
+            if place not in self._folders:
+                continue
+            for above in place.parents:
                 if above.parent.name == STAGE or above.name == STAGE or above in self._folders:
                     break
                 self._set_owner(above, self._folders[place])
@@ -185,7 +187,8 @@ class Stage:
                 f"the account {name} does not exist on this machine, so its files are owned by "
                 "root."
             )
-            self.warnings += [text] * (text not in self.warnings)
+            if text not in self.warnings:
+                self.warnings.append(text)
 
     def _correct_paths(self) -> list[tuple[Path, Path]]:
         """Update the paths in state and revisions; return the state folders to rename."""
@@ -412,8 +415,9 @@ def keep_revocations(targets: list[Target], staged: Callable[[Path], Path]) -> I
         if restored and present and restored.certificate == present.certificate:
             restored.catch_up(present)
             owner = staged(folder).stat()
-            for file in staged(folder).iterdir() if is_root() else ():
-                posix.lchown(file, owner.st_uid, owner.st_gid)
+            if is_root():
+                for file in staged(folder).iterdir():
+                    posix.lchown(file, owner.st_uid, owner.st_gid)
         else:
             yield (
                 "The backup's certificate authority accepts devices and tokens that were removed "

@@ -124,7 +124,9 @@ def refuse_occupied(targets: list[Target], *, replace: bool) -> None:
 
 
 def _held_locks(target: Target) -> Iterator[Path]:
-    for pattern in _LOCKS if target.role == "state" else ():
+    if target.role != "state":
+        return
+    for pattern in _LOCKS:
         for file in target.path.glob(pattern):
             connection = lock(file)
             if connection is None:

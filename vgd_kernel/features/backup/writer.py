@@ -76,8 +76,9 @@ def write_backup(
                 packer = _Packer(tar, contents, exclude, on_progress)
                 manifest = packer.pack()
             older = [each for each in _archives(to, series) if each != archive]
-            for each in older[: max(0, len(older) + 1 - keep)] if keep else ():
-                each.unlink()
+            if keep:
+                for each in older[: max(0, len(older) + 1 - keep)]:
+                    each.unlink()
     except OSError as error:
         raise BackupError(
             f"Cannot write the backup to {to}: {error}. Check its permissions and free space, or "
@@ -255,7 +256,8 @@ class _Packer:
             for _, path in walk.entries(source):
                 with contextlib.suppress(OSError):
                     status = path.lstat()
-                    self._expected += status.st_size * stat.S_ISREG(status.st_mode)
+                    if stat.S_ISREG(status.st_mode):
+                        self._expected += status.st_size
                 self._on_progress(0, self._expected)
 
     def _add(self, source: Source, name: str, path: Path, *, is_top: bool) -> None:

@@ -89,5 +89,5 @@ def print_summary(summary: Summary, text: str, *, as_json: bool) -> None:
         return
     for warning in summary.warnings:
         say(f"vgd: note: {warning}", error=True)
-    files = f"{summary.files:,} file{'s' * (summary.files != 1)}"
+    files = "1 file" if summary.files == 1 else f"{summary.files:,} files"
     say(f"{text} ({files}, {size_text(summary.size_bytes)}, {summary.seconds:.1f} s)")
