@@ -319,11 +319,11 @@ class NodeRedSidecar:
         for name, _ in paths:
             if user_folder and isfile(user_folder / name) and not isfile(name):  # noqa: PTH113 - any text
                 stays = not any(entry["type"] in FILE_TYPES for _, entry in entries)
+                effect = ", so Node.js runs in the former" if stays else ""
                 self._view.log(
                     "warn",
                     f"{name} is in {user_folder}, not in the working directory {Path.cwd()}"
-                    f"{', so Node.js runs in the former' * stays}. "
-                    "Move the file, or use an absolute path.",
+                    f"{effect}. Move the file, or use an absolute path.",
                 )
                 return user_folder if stays else None
         return None

@@ -77,9 +77,10 @@ def _subflows(script: Path, code: str) -> Iterator[tuple[str, dict[str, Any]]]:
 def _facts(definition: Mapping[str, Any], form: str) -> dict[str, Any]:
     fields, secrets = _object(definition, "defaults"), _object(definition, "credentials")
     outputs = definition.get("outputs")
+    implied_category = "config" if "node-config-input-" in form else ""
     return {
         **{key: _text(definition, key) for key in ("color", "icon", "paletteLabel")},
-        "category": _text(definition, "category") or "config" * ("node-config-input-" in form),
+        "category": _text(definition, "category") or implied_category,
         "alignRight": definition.get("align") == "right",
         "inputs": definition.get("inputs") != 0,
         "outputs": outputs if type(outputs) is int and 0 <= outputs <= 1000 and fields else None,

@@ -58,7 +58,9 @@ def find_packages(
         watched += (folder / "package.json", modules, modules / ".package-lock.json")
         yield from _single_files(folder / "nodes", watched, skips_packages=False)
         yield from packages_below(modules)
-        for other in nodes_dirs if folder == folders[0] else ():
+        if folder != folders[0]:
+            continue
+        for other in nodes_dirs:
             modules = other / "node_modules"
             watched += (other / "package.json", modules)
             yield from _single_files(other, watched, skips_packages=True)

@@ -42,8 +42,10 @@ def needed_packages(
     ]
     packages = [owners[type] for type in missing if type in owners]
     unexplained = [type for type in missing if type not in owners]
-    for entry in entries if unexplained else ():
-        packages += table(entry.get("modules")) if entry.get("type") == "global-config" else ()
+    if unexplained:
+        for entry in entries:
+            if entry.get("type") == "global-config":
+                packages += table(entry.get("modules"))
     return list(dict.fromkeys(packages)), unexplained
 
 
