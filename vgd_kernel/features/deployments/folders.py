@@ -39,7 +39,9 @@ def folder_on_worker(origin: Origin, directory: Path, *, is_local: bool) -> RunF
 
 def folder_for_files(usual: RunFolder, directory: Path, copy: str) -> RunFolder:
     """Return the folder of a replica with bundled files, with the usual one as a fallback."""
-    name = deployment_of(copy) + "+canary" * is_canary(copy)
+    name = deployment_of(copy)
+    if is_canary(copy):
+        name += "+canary"
     former = {usual.path: APPENDING, **usual.former}
     return RunFolder(directory / "deployments" / name, former, on_workers="", checks_inputs=True)
 

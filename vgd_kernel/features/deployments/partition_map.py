@@ -166,7 +166,9 @@ class PartitionMap:
 
     def _pull_junctions(self, nodes: Iterable[Entry]) -> None:
         sources: dict[str, list[str]] = {e["id"]: [] for e in nodes if e["type"] == "junction"}
-        for source, steps in self.steps.items() if sources else ():
+        if not sources:
+            return
+        for source, steps in self.steps.items():
             for _, target in steps:
                 if target in sources:
                     sources[target].append(source)
@@ -275,8 +277,11 @@ def _connections_of(entry: Entry) -> str:
 
 def texts_of(value: Any) -> list[str]:
     """Return the strings in a list. A single string, as in old flows, counts as a list of one."""
-    items = [value] if isinstance(value, str) else value if isinstance(value, list) else ()
-    return [item for item in items if isinstance(item, str)]
+    if isinstance(value, str):
+        return [value]
+    if isinstance(value, list):
+        return [item for item in value if isinstance(item, str)]
+    return []
 
 
 def _steps(nodes: Iterable[Entry], document: FlowDocument) -> dict[str, list[tuple[int, str]]]:

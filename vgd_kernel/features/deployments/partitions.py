@@ -174,10 +174,11 @@ def replica_warnings(whole: Cut, replicas: Mapping[str, int]) -> Iterator[str]:
     budgets = 0
     for part in whole.partitions:
         copies, key = replicas.get(part.name, 1), part.placement.partition_key
-        budgets += copies * any(
+        if any(
             e["type"] == "chat model" and (e.get("budget") or e.get("budget_tokens"))
             for e in part.entries
-        )
+        ):
+            budgets += copies
         if copies == 1:
             continue
         is_fed = any(crossing.to == part.name for crossing in whole.crossings)

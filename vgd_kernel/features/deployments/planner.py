@@ -394,14 +394,16 @@ class _Capacity:
                 f"({_names(workers)}). Run the node in a process, or place it on another worker."
             )
         if "npm package" in missing:
-            copy = (
-                " Copy nodes that are not on npm into nodes or node_modules in the worker's "
-                "palette folder (VGD_PALETTE_DIR)."
-            )
-            return (
+            text = (
                 f"no eligible worker has everything that its nodes need: {missing}. Install the "
                 "packages there (vgd palette add NAME), or deploy with --bring-packages."
-            ) + copy * (IN_FOLDER in missing)
+            )
+            if IN_FOLDER in missing:
+                text += (
+                    " Copy nodes that are not on npm into nodes or node_modules in the worker's "
+                    "palette folder (VGD_PALETTE_DIR)."
+                )
+            return text
         what = "all" if "Node.js" in missing else "all Python modules"
         return (
             f"no eligible worker has {what} that its nodes need: {missing}. Install them there "

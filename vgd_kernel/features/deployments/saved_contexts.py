@@ -32,11 +32,11 @@ async def restart_without(
     finally:
         await deployments.set_desired(name, running=True)
     matched = {each for key in deleted for each in _names(key)}
-    warnings = [
-        f"No context has the key {key}." + " Name a whole key, not a part of it." * ("." in key)
-        for key in keys
-        if key not in matched
-    ]
+    warnings = []
+    for key in keys:
+        if key not in matched:
+            advice = " Name a whole key, not a part of it." if "." in key else ""
+            warnings.append(f"No context has the key {key}.{advice}")
     if offline:
         names = ", ".join(sorted(offline))
         warnings.append(f"Offline devices keep their context: {names}. Repeat this later.")

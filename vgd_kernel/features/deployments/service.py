@@ -713,7 +713,9 @@ class Deployments:
         if item is None or name not in self._catalog or not self._catalog.get(name).has_outbox:
             return {}
         spec = await asyncio.to_thread(self._catalog.read, name)
-        counts = {part.name: part.placement.replicas for part in (spec.parts if spec else ())}
+        counts = {}
+        if spec:
+            counts = {part.name: part.placement.replicas for part in spec.parts}
         surplus = (it for it in item.planned if it.replica >= counts.get(partition_of(it.id), 0))
         return {
             it.id: link for it in surplus if (link := links.get(it.address)) and not link.is_busy
@@ -949,7 +951,9 @@ def _unstarted_steps(entries: Iterable[Entry]) -> list[str]:
 def overridden_variables(flow: Iterable[Entry], environment: Mapping[str, str]) -> Iterator[str]:
     """Yield a warning for each variable that the flow overrides, without its (secret) value."""
     for entry in flow:
-        for pair in environment_pairs(entry) if isinstance(entry.get("env"), list) else ():
+        if not isinstance(entry.get("env"), list):
+            continue
+        for pair in environment_pairs(entry):
             if not isinstance(pair, Mapping) or (name := str(pair.get("name"))) not in environment:
                 continue
             value = str(pair.get("value"))

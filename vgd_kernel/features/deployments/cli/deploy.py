@@ -152,8 +152,9 @@ def run(arguments: argparse.Namespace) -> int:
             **origin,
         )
         is_confined = deployment.get("sandbox", {}).get("enabled")  # the server may require it
-        for problem in sandbox_warnings(document, registry) if is_confined else ():
-            say(f"vgd: {problem.severity}: {problem}", error=True)
+        if is_confined:
+            for problem in sandbox_warnings(document, registry):
+                say(f"vgd: {problem.severity}: {problem}", error=True)
         is_partial = arguments.kind == "nodes" and deployment["revision"] > 1
         if is_partial and sends_at_start(document, registry):
             say(

@@ -131,8 +131,9 @@ def print_deployment(deployment: dict[str, Any], columns: Sequence[str], *, as_j
         is_loss = problem.get("code") == "engine" and not problem["node"]
         if is_loss or problem.get("code") == "file":  # only the worker can know these
             say(f"vgd: warning: {problem['text']}", error=True)
-    for line in () if as_json else url_lines(deployment):
-        say(line)
+    if not as_json:
+        for line in url_lines(deployment):
+            say(line)
     for note in deployment.get("url_notes", ()):
         say(f"vgd: {note}", error=True)
 

@@ -204,8 +204,9 @@ def _run_worker(
         )
     scheduler, identity = _find_cluster(arguments, proxy)
     home = _open_data_directory(arguments, scheduler, identity)
-    for part in parts("worker_start_hook") if home and restart else ():
-        part.launch(home, restart)  # it may start another version, so the slow imports follow
+    if home and restart:
+        for part in parts("worker_start_hook"):
+            part.launch(home, restart)  # it may start another version, so the slow imports follow
 
     from vgd_kernel.app import deployment_services
     from vgd_kernel.features.deployments.worker.worker import serve

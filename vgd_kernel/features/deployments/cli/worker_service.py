@@ -133,9 +133,14 @@ def _command(arguments: argparse.Namespace, name: str, invitation: str) -> list[
         ("scratch", arguments.scratch and arguments.scratch.resolve()),
     ]
     words = [f"--{option}={value}" for option, value in options if value]
-    words += ["--reserved"] if arguments.reserved else []
-    words += ["--ephemeral"] if arguments.ephemeral else []
-    words += ["--dial-out"] * arguments.dial_out + ["--metered"] * arguments.metered
+    if arguments.reserved:
+        words.append("--reserved")
+    if arguments.ephemeral:
+        words.append("--ephemeral")
+    if arguments.dial_out:
+        words.append("--dial-out")
+    if arguments.metered:
+        words.append("--metered")
     return [sys.executable, "-P", "-m", "vgd_kernel.cli.main", "worker", *words]
 
 

@@ -351,7 +351,12 @@ class BacklogTracker:
         counts: Counter[tuple[str, str]] = Counter()
         for log in self._logs_of(name):
             if log.count and _is_waiting(log):
-                kind = "lost" if log.lost_s else "wire" if self._successor(log) else "dead"
+                if log.lost_s:
+                    kind = "lost"
+                elif self._successor(log):
+                    kind = "wire"
+                else:
+                    kind = "dead"
                 counts[kind, log.worker.name] += log.count
         causes = [_TEXTS[kind](count, worker) for (kind, worker), count in sorted(counts.items())]
         at_s, loss = self._losses.get(name, (0.0, ""))

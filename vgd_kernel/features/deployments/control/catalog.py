@@ -261,7 +261,8 @@ class Catalog:
 
     def _unknown(self, name: str) -> UnknownDeploymentError:
         names = ", ".join(sorted(self._specs)[:8]) or "none yet"
-        names += f" and {len(self._specs) - 8:,} more" * (len(self._specs) > 8)
+        if len(self._specs) > 8:
+            names += f" and {len(self._specs) - 8:,} more"
         return UnknownDeploymentError(
             f'Deployment "{name}" was not found. Available deployments: {names}. Check the name, '
             "or deploy it first."

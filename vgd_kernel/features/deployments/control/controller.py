@@ -459,8 +459,9 @@ class Controller:
         if data["push"] == "records":
             journal = self._journals.get(deployment_of(name))
             if journal is not None:
-                for record in data["records"] if copy.device else ():
-                    record["body"]["device"] = copy.device
+                if copy.device:
+                    for record in data["records"]:
+                        record["body"]["device"] = copy.device
                 journal.take_up(name, epoch, data["records"])
         else:
             self._on_frame(name, data["frame"])

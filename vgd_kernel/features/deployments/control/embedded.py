@@ -157,8 +157,10 @@ class EmbeddedCluster:
         return min(self._settings.workers, self._max_workers or self._settings.workers)
 
     def _stop_surplus(self) -> None:
+        if not self._max_workers:
+            return
         by_number = sorted(self._names, key=lambda name: (len(name), name))
-        for name in by_number[self._max_workers :] if self._max_workers else ():
+        for name in by_number[self._max_workers :]:
             self._names.discard(name)
             if name in self._pids:
                 send_signal(self._pids[name], signal.SIGTERM)

@@ -458,31 +458,13 @@ class PlacementMachine:
             case SetDesiredState():
                 return self._set_desired_state(event)
             case Forget(name):
-                item = self.items.pop(name, None)
-                copies = item.copies.values() if item is not None else ()
-                for copy in copies:
-                    self._pinning.forget(copy.id)
-                    self._suspects.forget(copy.id)
-                return [*self._stop(copies), *self._use_freed()]
-            case Relabeled(card):
-                return self._relabel(card)
+                return self._forget(name)
             case Retire():
                 return list(self._retire(event))
             case Settled(away, last):
                 self._settled = True
                 groups = [e for item in self.items.values() for e in self._sync_group(item)]
                 return [*groups, *self._mark_missing(away, last), *self._place_waiting()]
-            case Joined():
-                return self._join(event)
-            case Rejected(card, why):
-                self.rejected.pop(card.name, None)
-                if why:
-                    self.rejected[card.name] = event
-                return self._place_waiting()
-            case Lost():
-                return self._on_lost(event)
-            case Busy():
-                return self._note_busy(event)
             case Release(group, clears):
                 if clears:
                     self._suspects.clear(group)
@@ -494,6 +476,41 @@ class PlacementMachine:
                 return self._place_waiting()
             case Expired():
                 return self._expire(event)
+            case Joined() | Relabeled() | Rejected() | Lost() | Busy() | Drain():
+                return self._handle_worker_event(event)
+            case _:
+                return self._handle_replica_event(event)
+
+    def _handle_worker_event(
+        self, event: Joined | Relabeled | Rejected | Lost | Busy | Drain
+    ) -> list[Effect]:
+        """Handle a change in a worker's membership or availability."""
+        match event:
+            case Joined():
+                return self._join(event)
+            case Relabeled(card):
+                return self._relabel(card)
+            case Rejected(card, why):
+                self.rejected.pop(card.name, None)
+                if why:
+                    self.rejected[card.name] = event
+                return self._place_waiting()
+            case Lost():
+                return self._on_lost(event)
+            case Busy():
+                return self._note_busy(event)
+            case Drain(address, on):
+                (self.draining.add if on else self.draining.discard)(address)
+                for copy in self.copies_on(address):
+                    copy.reason = copy.shortcoming
+                return self._place_waiting()
+
+    def _handle_replica_event(
+        self,
+        event: Started | Reported | Building | Prepared | Refused | UpdateFailed | Move | Restart,
+    ) -> list[Effect]:
+        """Handle a report about a replica, or a request to move or restart it."""
+        match event:
             case Started():
                 return self._started(event)
             case Reported():
@@ -511,11 +528,15 @@ class PlacementMachine:
                 return [] if moved and self.when_alone(moved) == "here" else self._move(name)
             case Restart():
                 return self._restart(event)
-            case Drain(address, on):
-                (self.draining.add if on else self.draining.discard)(address)
-                for copy in self.copies_on(address):
-                    copy.reason = copy.shortcoming
-                return self._place_waiting()
+
+    def _forget(self, name: str) -> list[Effect]:
+        """Remove a deployment, and stop its replicas."""
+        item = self.items.pop(name, None)
+        copies = item.copies.values() if item is not None else ()
+        for copy in copies:
+            self._pinning.forget(copy.id)
+            self._suspects.forget(copy.id)
+        return [*self._stop(copies), *self._use_freed()]
 
     def _load(self, event: Load) -> list[Effect]:
         item = ReplicaSet(event.name, event.revision, event.first_epoch, is_wanted=event.wanted)
@@ -536,8 +557,9 @@ class PlacementMachine:
         )
         item.revision, item.is_wanted = event.revision, event.wanted
         effects = self._stop(item.take(event.parts))
-        for card in self.workers.values() if item.group_parts else ():
-            effects += enroll(item, card)
+        if item.group_parts:
+            for card in self.workers.values():
+                effects += enroll(item, card)
         if not event.wanted:
             effects += [*self._stop(item.planned), *self._sync_group(item)]
             return [*effects, Show(item.name, "stopped"), *self._use_freed()]
@@ -571,13 +593,15 @@ class PlacementMachine:
         self._modules[card.address] = event.modules
         self._pinning.record_card(card)
         self.busy.pop(card.address, None)
-        for item in self.items.values() if self.worker_named(card.name) is card else ():
-            effects += enroll(item, card)
-            device = item.devices.get(card.name)
-            for instance in device.wanted() if device and is_new else ():
-                instance.refused = 0  # the device may have been repaired
-                if instance.phase == "failed" and not instance.ends_workers:
-                    instance.phase = "waiting"
+        if self.worker_named(card.name) is card:
+            for item in self.items.values():
+                effects += enroll(item, card)
+                device = item.devices.get(card.name)
+                if device and is_new:
+                    for instance in device.wanted():
+                        instance.refused = 0  # the device may have been repaired
+                        if instance.phase == "failed" and not instance.ends_workers:
+                            instance.phase = "waiting"
         for id in self._suspects.explain(event.at_last_exit, event.now):
             copy = self.copy(id)
             if copy is not None and copy.phase in ("waiting", "missing"):

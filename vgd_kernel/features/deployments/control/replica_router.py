@@ -155,9 +155,11 @@ class ReplicaRouter:
     def _links(self, name: str) -> dict[str, Link]:
         """Return the running replicas with the links to their workers."""
         item, links = self._item(name), self._controller.links
+        if item is None:
+            return {}
         return {
             copy.id: links[copy.address]
-            for copy in (item.wanted() if item is not None else ())
+            for copy in item.wanted()
             if copy.phase in ("running", "updating") and copy.address in links
         }
 

@@ -125,7 +125,9 @@ def describe_devices(item: ReplicaSet, values: DeviceValues) -> list[Json]:
     for name in sorted({*devices, *values.environment, *values.secrets}):
         device = devices.get(name)
         state, reason = device_state(device) if device else ("absent", "it is not in the group")
-        runs = [copy.runs for copy in (device.wanted() if device else ()) if copy.address]
+        runs = []
+        if device:
+            runs = [copy.runs for copy in device.wanted() if copy.address]
         rows.append({
             "name": name,
             "state": state,

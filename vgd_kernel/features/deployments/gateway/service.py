@@ -453,18 +453,19 @@ class Gateway:
             return addresses
         public = self._ports.settings.http_public_url.rstrip("/") if self._ports else ""
         origin = self.origin and (public or self.origin)
-        for row in rows if origin else ():
-            claim, owner, base = row.route.claim, self._table.owner_of(row), origin
-            if taker := self._owner_at_front(claim):
-                is_fault = True
-            elif owner is not None:
-                taker = f'the deployment "{owner.deployment}"'
-                is_fault = not owner.may_share(row) and owner.route.claim.covers(claim)
-            if taker:
-                base += (prefix := qualified_prefix(name))
-                text = f"{claim} belongs to {taker}, so this one is served under {prefix}."
-                addresses.note(text, fix="Change one of the paths." if is_fault else "")
-            addresses.urls.append(_url_of(row.route, base))
+        if origin:
+            for row in rows:
+                claim, owner, base = row.route.claim, self._table.owner_of(row), origin
+                if taker := self._owner_at_front(claim):
+                    is_fault = True
+                elif owner is not None:
+                    taker = f'the deployment "{owner.deployment}"'
+                    is_fault = not owner.may_share(row) and owner.route.claim.covers(claim)
+                if taker:
+                    base += (prefix := qualified_prefix(name))
+                    text = f"{claim} belongs to {taker}, so this one is served under {prefix}."
+                    addresses.note(text, fix="Change one of the paths." if is_fault else "")
+                addresses.urls.append(_url_of(row.route, base))
         text, is_fault = self._port_note() or ("", False)
         if text:
             addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")

@@ -55,7 +55,8 @@ class DeploymentCommands(Commands):
         if running and not arguments.workers:
             rows = [{"flow": name, "here": repr(run)} for name, run in running.items()]
             remote.print_rows(rows, ("flow", "here"), as_json=False)
-        self._call(["ps", *["--workers"] * arguments.workers])
+        options = ["--workers"] if arguments.workers else []
+        self._call(["ps", *options])
 
     def _logs(self, arguments: argparse.Namespace) -> None:
         """Print the log of a run in this kernel, else of a deployment."""
@@ -70,7 +71,8 @@ class DeploymentCommands(Commands):
     def _stop(self, arguments: argparse.Namespace) -> None:
         flow = self.flows().get(arguments.name)
         if flow is None or flow.live is None:
-            self._call(["stop", arguments.name, *["--remove"] * arguments.remove])
+            options = ["--remove"] if arguments.remove else []
+            self._call(["stop", arguments.name, *options])
             return
         flow.stop()
         print(f"{arguments.name}: stopped in this kernel")  # noqa: T201 - likewise

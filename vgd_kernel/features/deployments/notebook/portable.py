@@ -119,13 +119,15 @@ def _handle(cls: type[FunctionNode], call: str, *, is_tool: bool) -> str:
     many = inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)
     waits = inspect.iscoroutinefunction(function) or inspect.isasyncgenfunction(function)
     nothing = f'{{**msg, "payload": None}} if msg.get("{AWAITED}") else None' if is_tool else "None"
+    result = f"await {call}" if waits else call
     if many:
         value = "value" if cls.whole else '{**msg, "payload": value}'
         loop = "async for" if waits else "for"
         lines = [f"return [[{value} {loop} value in {call} if value is not None]]"]
     elif cls.whole:
-        lines = [f"return {'await ' * waits}{call}" + f" or ({nothing})" * is_tool]
+        lines = [f"return {result} or ({nothing})" if is_tool else f"return {result}"]
     else:
-        lines = [f"value = {'await ' * waits}{call}", "if value is None:", f"    return {nothing}"]
+        lines = [f"value = {result}", "if value is None:", f"    return {nothing}"]
         lines += ['msg["payload"] = value', "return msg"]
-    return "\n    ".join([f"{'async ' * waits}def handle(msg):", *lines])
+    header = "async def handle(msg):" if waits else "def handle(msg):"
+    return "\n    ".join([header, *lines])

@@ -104,9 +104,9 @@ class Behavior(BaseModel):
             share.swing, *share.longer_swings = (
                 _swing(share.before.mean, slices, length) for length in lengths
             )
-        for counts in past if is_in_place else ():
-            self._add_times(counts, 20.0, is_new=False)
         if is_in_place:
+            for counts in past:
+                self._add_times(counts, 20.0, is_new=False)
             self._fill_baselines()
         return self
 
@@ -194,7 +194,8 @@ class Behavior(BaseModel):
             for result in results:
                 if result.score >= threshold:
                     since_s = self.proven_at_s[result.key] = before.get(result.key, now_s)
-                    changed += [result] * (now_s - since_s >= lasts_s)
+                    if now_s - since_s >= lasts_s:
+                        changed.append(result)
             if results and self.marks[-1][2]:
                 check = _check(aspect, results, changed, is_accepted=aspect in accepted)
                 if lacks_baseline and not changed and aspect not in accepted:
@@ -263,7 +264,12 @@ class Behavior(BaseModel):
         """Return the score that a share has changed, and whether it is suspect."""
         base, new = self._base(share), share.new
         high, gap = max(base.mean, new.mean), abs(new.mean - base.mean)
-        factor = rare_factor if gap < 0.05 else 1.25 if high < 0.5 else 1.1
+        if gap < 0.05:
+            factor = rare_factor
+        elif high < 0.5:
+            factor = 1.25
+        else:
+            factor = 1.1
         if self.is_in_place:
             factor = max(factor, 1.25) * share.comparable_swing
         variance, is_more = max(base.variance, new.variance), new.mean > base.mean
@@ -381,7 +387,11 @@ def _check(
 ) -> Check:
     suspects = [result for result in results if result.is_suspect or result.score >= SUSPECT]
     shown = (changed or suspects)[:3] or [max(results, key=lambda result: result.old)]
-    verdict: Verdict = "worse" if changed else "too little traffic" if suspects else "passed"
+    verdict: Verdict = "passed"
+    if changed:
+        verdict = "worse"
+    elif suspects:
+        verdict = "too little traffic"
     text = "; ".join(f"{result.text} in the old revision" for result in shown)
     if is_accepted and verdict != "passed":
         verdict, text = "passed", f"{text} (accepted)"

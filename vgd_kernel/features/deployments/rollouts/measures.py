@@ -200,7 +200,9 @@ class Latency(BaseModel):
         """
         best = 0.0, QUANTILES[0]
         old_count, new_count = self.old.count, self.new.count
-        for share in QUANTILES if old_count >= MIN_MESSAGES else ():
+        if old_count < MIN_MESSAGES:
+            return best
+        for share in QUANTILES:
             usual_s = self.old.quantile(share)
             margin_s = max(1.0, usual_s / 2) if is_in_place else min(max(0.5, usual_s / 4), 1.0)
             slow = self.new.above(usual_s + margin_s), new_count

@@ -104,10 +104,11 @@ class Readings:
     ) -> dict[str, Json]:
         """Return the replicas' responses by ID; their counts start at their last update."""
         args = {"crossed": list(crossed), "memory": _needs_memory(goals)}
-        for copy in () if is_routine else copies:
-            link = self._controller.links.get(copy.address)
-            if link is not None and link.card.uplink == METERED:
-                link.attend()
+        if not is_routine:
+            for copy in copies:
+                link = self._controller.links.get(copy.address)
+                if link is not None and link.card.uplink == METERED:
+                    link.attend()
         epochs = [copy.epoch for copy in copies]
         responses = await asyncio.gather(*(self._ask(copy, args, ends) for copy in copies))
         return {

@@ -23,7 +23,13 @@ from vgd_kernel.features.deployments.control.placement_events import Restart
 from vgd_kernel.features.deployments.device_values import DeviceValues
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.group_status import listed
-from vgd_kernel.features.deployments.replicas import ReplicaSet, copy_id, is_canary, partition_of
+from vgd_kernel.features.deployments.replicas import (
+    Copy,
+    ReplicaSet,
+    copy_id,
+    is_canary,
+    partition_of,
+)
 from vgd_kernel.features.deployments.rollouts.behavior import Behavior
 from vgd_kernel.features.deployments.rollouts.goals import Goal, goals_of
 from vgd_kernel.features.deployments.rollouts.history import OutcomeHistory
@@ -171,7 +177,12 @@ class Rollouts:
         checks = self._monitors[name].checks if name in self._monitors else []
         broken = [check.text for check in checks if check.verdict == "worse"]
         unsure = [check.text for check in checks if check.verdict not in ("worse", "passed")]
-        state = "unhealthy" if broken else "healthy" if checks and not unsure else "unknown"
+        if broken:
+            state = "unhealthy"
+        elif checks and not unsure:
+            state = "healthy"
+        else:
+            state = "unknown"
         return {
             "state": state,
             "text": "; ".join(broken or unsure or (check.text for check in checks)),
@@ -188,22 +199,29 @@ class Rollouts:
         has_canary = self._catalog.get(name).split is not None
         copies = [copy for copy in item.wanted() if not (has_canary and is_canary(copy.id))]
         number = outcome.revision
-        # a revision that some device runs has not failed because another cannot
-        runs_on_device = any(c.device and c.is_placed and c.refused != number for c in copies)
-        failed = next(
-            (
-                c
-                for c in copies
-                if c.ordered == number
-                and (c.phase == "failed" or c.refused == number)
-                and not (c.device and runs_on_device)
-            ),
-            None,
-        )
+        failed = self._failed_copy(copies, number)
         if failed is not None and outcome.course is None and not outcome.has_failed:
             outcome.verdict, outcome.ended = "failed", self._clock()
             outcome.text = f"Revision {number} failed: {failed.reason}"
             self._history.touch(outcome)
+        self._record_availability(name, item, copies, has_failed=failed is not None)
+
+    @staticmethod
+    def _failed_copy(copies: Sequence[Copy], number: int) -> Copy | None:
+        """Return a replica whose failure means that the revision has failed, if any."""
+        # a revision that some device runs has not failed because another cannot
+        runs_on_device = any(c.device and c.is_placed and c.refused != number for c in copies)
+        for copy in copies:
+            if copy.ordered != number or (copy.device and runs_on_device):
+                continue
+            if copy.phase == "failed" or copy.refused == number:
+                return copy
+        return None
+
+    def _record_availability(
+        self, name: str, item: ReplicaSet, copies: Sequence[Copy], *, has_failed: bool
+    ) -> None:
+        """Record whether each partition of a deployment has a working replica."""
         monitor = self._monitor(name)
         partitions = {partition_of(copy.id) for copy in copies}
         partitions.update(part.name for part in item.group_parts)
@@ -224,7 +242,7 @@ class Rollouts:
             is_wanted=self._catalog.get(name).row.desired == "running",
             is_up=is_up,
             is_degraded=is_running and not has_no_failure,
-            has_failed=failed is not None,
+            has_failed=has_failed,
             is_healthy=all(check.verdict != "worse" for check in monitor.checks),
         )
 
@@ -404,7 +422,9 @@ class Rollouts:
     def _has_devices(self, name: str) -> bool:
         """Return whether any device of a group runs a deployment, even an offline one."""
         item = self._controller.machine.items.get(name)
-        instances = (copy for copy in (item.wanted() if item else ()) if copy.device)
+        if not item:
+            return False
+        instances = (copy for copy in item.wanted() if copy.device)
         return any(copy.is_placed or copy.phase in ("missing", "settling") for copy in instances)
 
     async def _plan_for(self, draft: Revision, plan: RolloutPlan | None) -> RolloutPlan:
@@ -504,9 +524,11 @@ class Rollouts:
             await readings.read(spec, former, ids)
             await asyncio.sleep(BASELINE_S)
             await readings.read(spec, former, ids)
-        for copy in copies if division.sources else ():
-            twin = copy_id(name, canary_partition(new.number, partition_of(copy.id)), copy.replica)
-            await asyncio.to_thread(self._store[OutcomeTable].seed_copy, twin, copy.id)
+        if division.sources:
+            for copy in copies:
+                partition = canary_partition(new.number, partition_of(copy.id))
+                twin = copy_id(name, partition, copy.replica)
+                await asyncio.to_thread(self._store[OutcomeTable].seed_copy, twin, copy.id)
         return RolloutState(
             plan=plan.model_copy(update={"key": division.key}),
             base=base,
@@ -626,9 +648,9 @@ class Rollouts:
         """Complete a rollout: make the surviving revision the newest, and remove the canary."""
         name = outcome.flow
         item = self._controller.machine.items.get(name)
-        canaries = [
-            id for id in (item.copies if item and rollout.plan.splits else ()) if is_canary(id)
-        ]
+        canaries = []
+        if item and rollout.plan.splits:
+            canaries = [id for id in item.copies if is_canary(id)]
         if rollout.goes_back:
             old = await asyncio.to_thread(self._store[DeploymentTable].revision, name, rollout.base)
             assert old is not None, f"{name}: revisions are never removed"

@@ -187,9 +187,10 @@ class WaveRollout(RolloutState):
                 trial.add(goals, self.before.get(id, {}), counts, 0.0)
         is_over = self.waves.soaked_s + passed_s >= self.waves.soak_s
         self.trial, self.checks = trial, trial.checks(goals, is_keyed=False, is_over=is_over)
-        for check in self.checks if excluded else ():
-            scope = f"{check.name} (excluding {listed(sorted(excluded))})"
-            check.text = scope + check.text.removeprefix(check.name)
+        if excluded:
+            for check in self.checks:
+                scope = f"{check.name} (excluding {listed(sorted(excluded))})"
+                check.text = scope + check.text.removeprefix(check.name)
         if self.behavior is not None and excluded.isdisjoint(self.waves.current):
             self.behavior.add(None, +latest, passed_s)
             self.checks += self.behavior.checks(self.plan.accept, is_keyed=False, is_over=is_over)

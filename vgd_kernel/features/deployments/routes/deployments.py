@@ -250,7 +250,9 @@ class MoveHandler(VGDHandler):
         deployments = (await self.platform())[Deployments]
         deployments.describe(name)
         item = deployments.controller.machine.items.get(name)
-        copies = {(partition_of(c.id), c.replica): c.id for c in (item.wanted() if item else ())}
+        copies = {}
+        if item:
+            copies = {(partition_of(c.id), c.replica): c.id for c in item.wanted()}
         if (body.partition, body.replica) not in copies:
             raise FlowError(
                 f'"{name}" has no replica {body.replica} of partition "{body.partition}". Check '

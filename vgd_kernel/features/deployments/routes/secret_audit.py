@@ -32,7 +32,9 @@ class SecretWatch(StoredWatch):
 def _name_of_node(table: DeploymentTable, id: str) -> str:
     for row in table.all():
         revision = table.revision(row.name, row.revision)
-        for entry in revision.flow if revision else ():
+        if not revision:
+            continue
+        for entry in revision.flow:
             if entry["id"] == id and entry.get("name"):
                 return f"{entry['name']} ({id})"
     return id

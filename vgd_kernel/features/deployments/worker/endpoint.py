@@ -256,32 +256,45 @@ class Endpoint:
         channel.write(answer)
 
     async def _execute(self, channel: Channel, request: dict[str, Any]) -> Any:
+        """Execute a request about one flow, or else pass it on to `_execute_on_worker`."""
         name = str(request.get("name", ""))
         match request.get("op"):
             case "start":
-                order = Order(
-                    name,
-                    request["epoch"],
-                    request["revision"],
-                    request["flow"],
-                    request["environment"],
-                    state=self._take_state(name, request),
-                    state_interval_s=request.get("state_interval_s", 5.0),
-                    stores=request.get("stores", {}),
-                    strict=request.get("strict", False),
-                    wiring=request.get("wiring", UNWIRED),
-                    when_alone=request.get("when_alone", "once"),
-                    origin=request.get("origin", {}),
-                    is_local=request.get("is_local", False),
-                    sandbox=request.get("sandbox", {}),
-                    concealed=request.get("concealed", ()),
-                    secrets=request.get("secrets", ()),
-                )
-                flow = await self._host.start(order, kind=request.get("kind", "nodes"))
-                epoch, seq = request.get("seen", (0, 0))
-                self._follow(channel, name, after=seq if epoch >= flow.since_epoch else 0)
-                self._follow_state(channel, name, version=0)
-                return flow.to_json()
+                return await self._start_flow(channel, name, request)
+            case "committed":
+                flow = self._host.get(name)
+                is_current = flow.order.epoch == request["epoch"]
+                return flow.state.confirm(request["version"]) if is_current else None
+            case "stop":
+                return await self._host.stop(name, epoch=request.get("epoch"))
+            case "save":
+                return await self._host.get(name).save()
+            case "follow":
+                self._follow(channel, name, after=request["after"])
+                self._follow_state(channel, name, version=request.get("state_version", -1))
+                return None
+            case "state":  # precedes a start whose state is too large for one request
+                epoch, values = self._states.get(name, (0, {}))
+                values = values if epoch == request["epoch"] else {}
+                self._states[name] = request["epoch"], {**values, **_values(request["values"])}
+                return None
+            case "wire":
+                return self._host.wire(name, request["wiring"])
+            case "send":
+                return self._host.send(name, request["node"], request["msg"])
+            case "ask":
+                flow = self._host.get(name)
+                return await flow.inspection.questions.answer(request["question"], request["args"])
+            case "status":
+                return self._host.get(name).status()
+            case "watch":
+                return self._watch(channel, name, on=request["on"])
+            case _:
+                return await self._execute_on_worker(channel, request)
+
+    async def _execute_on_worker(self, channel: Channel, request: dict[str, Any]) -> Any:
+        """Execute a request about the worker as a whole, or one that a feature has registered."""
+        match request.get("op"):
             case "gateway":
                 return self._follow_routes(channel, request["notice"])
             case "bring":
@@ -296,10 +309,6 @@ class Endpoint:
                 if self.uplink is not None:
                     self.uplink.learn_addresses(request.get("join_addresses", ()))
                 return self._leaders.greet(channel, term, schedulers, stays=self.card.embedded)
-            case "committed":
-                flow = self._host.get(name)
-                is_current = flow.order.epoch == request["epoch"]
-                return flow.state.confirm(request["version"]) if is_current else None
             case "measure":
                 return read_worker(self._host, is_for_server=True)
             case "outboxes":
@@ -313,35 +322,11 @@ class Endpoint:
                 return await self.uplink.open_relay() if self.uplink else None
             case "lost":
                 return self._lease.give_up()
-            case "stop":
-                return await self._host.stop(name, epoch=request.get("epoch"))
             case "stop_all":
                 await drain(self._host)
                 return await self._host.stop_all(drain=True)
-            case "save":
-                return await self._host.get(name).save()
-            case "follow":
-                self._follow(channel, name, after=request["after"])
-                self._follow_state(channel, name, version=request.get("state_version", -1))
-                return None
-            case "state":  # precedes a start whose state is too large for one request
-                epoch, values = self._states.get(name, (0, {}))
-                values = values if epoch == request["epoch"] else {}
-                self._states[name] = request["epoch"], {**values, **_values(request["values"])}
-                return None
-            case "wire":
-                return self._host.wire(name, request["wiring"])
             case "backlogs":
                 return await manage_backlogs(self._host.exchange, request)
-            case "send":
-                return self._host.send(name, request["node"], request["msg"])
-            case "ask":
-                flow = self._host.get(name)
-                return await flow.inspection.questions.answer(request["question"], request["args"])
-            case "status":
-                return self._host.get(name).status()
-            case "watch":
-                return self._watch(channel, name, on=request["on"])
             case "scheduler":
                 return self._on_scheduler(request["address"])
             case "certify":
@@ -358,6 +343,32 @@ class Endpoint:
                     f"Unknown operation {other!r}. The server and the worker run different "
                     "versions."
                 )
+
+    async def _start_flow(self, channel: Channel, name: str, request: dict[str, Any]) -> Json:
+        """Start or update a flow, and send its records and state to the server from now on."""
+        order = Order(
+            name,
+            request["epoch"],
+            request["revision"],
+            request["flow"],
+            request["environment"],
+            state=self._take_state(name, request),
+            state_interval_s=request.get("state_interval_s", 5.0),
+            stores=request.get("stores", {}),
+            strict=request.get("strict", False),
+            wiring=request.get("wiring", UNWIRED),
+            when_alone=request.get("when_alone", "once"),
+            origin=request.get("origin", {}),
+            is_local=request.get("is_local", False),
+            sandbox=request.get("sandbox", {}),
+            concealed=request.get("concealed", ()),
+            secrets=request.get("secrets", ()),
+        )
+        flow = await self._host.start(order, kind=request.get("kind", "nodes"))
+        epoch, seq = request.get("seen", (0, 0))
+        self._follow(channel, name, after=seq if epoch >= flow.since_epoch else 0)
+        self._follow_state(channel, name, version=0)
+        return flow.to_json()
 
     def _beat(self, since: float | None, free: list[str]) -> dict[str, Any]:
         """Renew the lease, and return this worker's health metrics."""

@@ -435,8 +435,9 @@ class FlowHost:
         """Pause or resume all single-instance flows, except those in ``free``."""
         self._check_due_s = time.monotonic() + 2 * LEASE_CHECK_S
         was_on, self._is_holding = self._is_holding, on
-        for name, flow in self._flows.items() if on or was_on else ():
-            flow.hold(on=on and name not in free and flow.order.when_alone == "once")
+        if on or was_on:
+            for name, flow in self._flows.items():
+                flow.hold(on=on and name not in free and flow.order.when_alone == "once")
 
     def _mark(self, replica: str) -> None:
         self.activity.mark(replica)

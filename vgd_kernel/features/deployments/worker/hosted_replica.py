@@ -248,12 +248,12 @@ class HostedFlow:
 
     def overview(self) -> dict[str, Any]:
         """Return its status, for ``vgd worker status``."""
+        problems = [str(problem) for problem in self.run.problems]
+        if self.wires:
+            problems += [str(fault) for fault in self.wires.wires.faults()]
         return {
             **self.to_json(),
-            "problems": [
-                *(str(problem) for problem in self.run.problems),
-                *(str(fault) for fault in (self.wires.wires.faults() if self.wires else ())),
-            ],
+            "problems": problems,
             "when_alone": self.order.when_alone,
             "since": self.since_s,
             "is_resumed": self.is_resumed,

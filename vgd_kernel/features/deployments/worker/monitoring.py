@@ -95,7 +95,9 @@ def read_worker(host: FlowHost, *, is_for_server: bool = False) -> Json:
     """
     copies = {name: host.get(name).measure(is_reported=is_for_server) for name in host.counts()}
     process = read_process() | {"vgd_worker_outbox_messages": waiting_messages()}
-    ended = [host.ended.popleft() for _ in range(len(host.ended) if is_for_server else 0)]
+    ended = []
+    if is_for_server:
+        ended = [host.ended.popleft() for _ in range(len(host.ended))]
     return {"process": process, "copies": copies, "ended": ended}
 
 

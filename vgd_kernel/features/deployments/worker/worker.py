@@ -115,12 +115,7 @@ async def serve(
         identity=identity,
         port=options.port_of("dask"),
     )
-    heavy = services.get(HeavyWork)
-    if isinstance(heavy, Heavy):
-        services = {**services, HeavyWork: heavy.in_cluster(lambda: membership.scheduler)}
-    if options.tables is not None:
-        options.tables.sign_as(name_of(options))
-        services = {**services, EdgeTables: options.tables}
+    services = _worker_services(services, options, membership)
     host = _make_host(options, registry, services, environment)
     offline, tasks = OfflineTasks(host, membership, identity), TaskSet("worker")
     async with contextlib.AsyncExitStack() as stack:
@@ -148,14 +143,11 @@ async def serve(
                 try:
                     address = await _wait_for_stop_or_move(stop, moved)
                     if not address:
-                        await drain(host)
-                    await (host.stop_leased() if address else host.stop_all(drain=True))
-                    if not address:
-                        endpoint.announce_shutdown()
+                        await _shut_down(host, endpoint)
+                        break
+                    await host.stop_leased()
                 finally:
                     await tasks.close()
-            if not address:
-                break
             logger.info("This machine's address is now %s", address)
             options = replace(options, host=address)
             host.move(address)
@@ -165,6 +157,26 @@ async def serve(
         if home is not None:
             await home.clear()
         raise PlatformError(f"The certificate of the {identity.peer} was revoked. {JOIN}")
+
+
+def _worker_services(
+    services: Mapping[type, Any], options: WorkerOptions, membership: Membership
+) -> Mapping[type, Any]:
+    """Return the services with this worker's cluster for heavy work, and with its tables."""
+    heavy = services.get(HeavyWork)
+    if isinstance(heavy, Heavy):
+        services = {**services, HeavyWork: heavy.in_cluster(lambda: membership.scheduler)}
+    if options.tables is not None:
+        options.tables.sign_as(name_of(options))
+        services = {**services, EdgeTables: options.tables}
+    return services
+
+
+async def _shut_down(host: FlowHost, endpoint: Endpoint) -> None:
+    """Drain and stop all flows, then tell the server that this worker is leaving."""
+    await drain(host)
+    await host.stop_all(drain=True)
+    endpoint.announce_shutdown()
 
 
 def _begin_tasks(

@@ -80,7 +80,9 @@ class WorkerOptions:
     @property
     def fixed_pace(self) -> str:
         """The name of its pace if it always dials out; empty otherwise."""
-        return METERED if self.metered else STANDARD if self.dial_out == "on" else ""
+        if self.metered:
+            return METERED
+        return STANDARD if self.dial_out == "on" else ""
 
     def port_of(self, purpose: str) -> int:
         """Return one of its ports; 0 if any will do."""
@@ -99,9 +101,11 @@ def resolve_options(options: WorkerOptions) -> WorkerOptions:
 
 def check_ports(options: WorkerOptions) -> None:
     """Raise `PlatformError` if one of a worker's fixed ports is in use."""
+    if not options.port:
+        return
     family = socket.AF_INET6 if ":" in options.host else socket.AF_INET
     ports = range(options.port, options.port + PORTS_PER_WORKER)
-    for port in ports if options.port else ():
+    for port in ports:
         try:
             socket.create_server((options.host, port), family=family).close()
         except OSError as error:
