@@ -152,9 +152,15 @@ class Devices:
     def _describe(self, record: DeviceRecord) -> Json:
         card, is_online = record.card, record.card.name in self._links
         rejected = self._controller.machine.rejected.get(card.name)
+        if is_online:
+            state = "online"
+        elif record.is_online:
+            state = "reconnecting"
+        else:
+            state = "offline"
         return {
             "name": card.name,
-            "state": "online" if is_online else "reconnecting" if record.is_online else "offline",
+            "state": state,
             "online": is_online,
             "last_seen": record.last_seen,
             "version": card.version,

@@ -41,8 +41,9 @@ def attach(
         endpoint.expel(str(request["reason"]))
 
     async def reopen_wires(request: dict[str, Any]) -> None:
-        for link in tuple(host.exchange.links.values()) if host.exchange else ():
-            link.reopen()
+        if host.exchange:
+            for link in tuple(host.exchange.links.values()):
+                link.reopen()
 
     async def clear_mark() -> None:
         while not host.hosted():  # noqa: ASYNC110 - only a server that accepts it starts a flow
