@@ -121,7 +121,7 @@ async def contents_of(service: FindService, file: str, collection: str) -> list[
 
 
 def _counted(count: int, noun: str) -> str:
-    return f"{count:,} {noun}{'s' * (count != 1)}"
+    return f"1 {noun}" if count == 1 else f"{count:,} {noun}s"
 
 
 def workplace(ctx: Context, make: Callable[[], ResultT]) -> Workplace[ResultT]:

@@ -151,7 +151,9 @@ class Package:
         """Yield the id, the kind and the name of each part that a part refers to."""
         folder, name = posixpath.split(part)
         tree = self._tree(f"{folder}/_rels/{name}.rels")
-        for each in () if tree is None else tree:
+        if tree is None:
+            return
+        for each in tree:
             kind, target = (
                 posixpath.basename(each.get("Type", "")),
                 resolve(part, each.get("Target", "")),
@@ -166,7 +168,9 @@ class Package:
             self._trees[name][1] for name in ("styles.xml", "content.xml") if name in self._trees
         ]
         for tree in (*trees, self._tree("word/styles.xml")):
-            for style in () if tree is None else tree.iter("{*}style"):
+            if tree is None:
+                continue
+            for style in tree.iter("{*}style"):
                 position = _attribute(style.find("{*}text-properties"), "text-position")
                 marks = _SCRIPTS.get(
                     _attribute(style.find("{*}rPr/{*}vertAlign"))
@@ -191,9 +195,9 @@ class Package:
                 shown.add(target)
                 if kind not in ("slide", "slideLayout"):
                     self._slides[target] = number
-            for shapes in (
-                self._trees[part][1].findall("*/{*}spTree") if part in self._trees else ()
-            ):
+            if part not in self._trees:
+                continue
+            for shapes in self._trees[part][1].findall("*/{*}spTree"):
                 space = shapes.tag.removesuffix("spTree")
                 shapes.insert(0, marker := etree.Element(f"{space}sp"))
                 tags = f"{_DRAWING}p", f"{_DRAWING}r", f"{_DRAWING}t"

@@ -228,9 +228,10 @@ def shown_rows(sheet: Any, longest_label: int) -> Iterator[list[Any]]:
     for number, cells in enumerate(sheet.iter_rows(), 1):
         row = list(map(_shown, cells))
         labels = [each for each in labels if each[1] >= number]
-        for at, _, label in labels if any(each is not None for each in row) else ():
-            row += [None] * (at + 1 - len(row))
-            row[at] = label
+        if any(each is not None for each in row):
+            for at, _, label in labels:
+                row += [None] * (at + 1 - len(row))
+                row[at] = label
         for at, last in merged.get(number, {}).items():
             # a repeated amount would be counted twice
             is_label = at < len(cells) and cells[at].data_type != "n"

@@ -149,7 +149,9 @@ def _lines(value: Any, path: str) -> Iterator[str]:
 
 def _fields(record: Any, columns: Sequence[str]) -> Iterator[tuple[str, Any]]:
     requested = {column.casefold(): column for column in columns}
-    for key, value in record if isinstance(record, tuple) else ():
+    if not isinstance(record, tuple):
+        return
+    for key, value in record:
         if (name := requested.get(key.casefold())) and isinstance(value, Number):
             yield name, float(value) if math.isfinite(float(value)) else str(value)
         elif name and isinstance(value, (str, int)):

@@ -137,10 +137,11 @@ def matches(connection: apsw.Connection, question: str, ids: list[int]) -> Match
         idf, fts5_idf = math.log(1 + odds), math.log(odds) if odds > 1 else 1e-6
         whole += idf if frequency or not UNSPACED_RUN.search(term) else idf * ABSENT_PAIR_SHARE
         is_word = not term.endswith("*")  # a stem would count its word twice
-        rarity = is_word * math.log(1 + (rows + 1) / (frequency + 1))
+        rarity = math.log(1 + (rows + 1) / (frequency + 1)) if is_word else 0.0
         rarities += rarity
         for id, score in connection.execute(_SCORES, (term, listed)):
             sums[id] += score / fts5_idf * idf
-            fts5[id] += is_word * score
+            if is_word:
+                fts5[id] += score
             covered[id] += rarity
     return Matches(sums, whole or 1, fts5, {id: covered[id] / (rarities or 1) for id in ids})
