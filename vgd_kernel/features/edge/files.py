@@ -116,8 +116,10 @@ class LocalFiles:
     def open_queue(self, run: str, node: str, path: str = "") -> Outbox:
         """Open a queue, and move in the messages of replicas that were removed."""
         queue = Outbox(self._path("outbox", run, node, path), run, self._notes)
+        if path:
+            return queue
         try:
-            for abandoned in () if path else self._abandoned(run, node):
+            for abandoned in self._abandoned(run, node):
                 with closing(Outbox(abandoned, run, self._notes)) as other:
                     while items := other.first(1000):
                         queue.put([(item.time_s, item.data) for item in items])

@@ -400,8 +400,9 @@ class OutboxForwarder:
         self._busy_since_s = self._ctx.now()
         while group and self._writer.resets == self._resets:
             self._find_route()
-            for delivery in group if self._route.ends else ():
-                self._send(delivery)
+            if self._route.ends:
+                for delivery in group:
+                    self._send(delivery)
             await self._wait(timeout_s, lambda: not any(it.is_waiting for it in group))  # noqa: B023 - called at once
             if any(it.is_waiting for it in group):
                 timeout_s = backoff_s(1, timeout_s, MAX_WAIT_S)

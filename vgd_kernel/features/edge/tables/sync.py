@@ -101,10 +101,11 @@ class TableSync:
         try:
             while True:
                 number += 1
-                for peer in self._next_peers() if await self._has_tables() else ():
-                    self._last_round[peer] = number
-                    self._busy.add(peer)
-                    tasks.spawn(self.pull(peer))
+                if await self._has_tables():
+                    for peer in self._next_peers():
+                        self._last_round[peer] = number
+                        self._busy.add(peer)
+                        tasks.spawn(self.pull(peer))
                 await asyncio.sleep(ROUND_S)
         finally:
             await tasks.close()
