@@ -44,8 +44,9 @@ async def install(
     offline = ["--offline", "--no-index", "--find-links", "."]
     source, variables = index_options(cache) if from_index else (offline, {})
     with cache.workspace() as folder:
-        for wheel in () if from_index else selected.values():
-            await asyncio.to_thread(_link, cache.blob(wheel.sha256), folder / wheel.file)
+        if not from_index:
+            for wheel in selected.values():
+                await asyncio.to_thread(_link, cache.blob(wheel.sha256), folder / wheel.file)
         lines = (
             " ".join([str(package), *(f"--hash=sha256:{w.sha256}" for w in package.wheels)])
             for package in selected
