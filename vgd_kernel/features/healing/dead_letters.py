@@ -107,7 +107,9 @@ class DeadLetterQueues:
         """Take the dead letters of stopped replicas, and all messages of removed ones."""
         controller = self._deployments.controller
         item = controller.machine.items.get(flow)
-        for copy in tuple(item.copies.values()) if item else ():
+        if not item:
+            return
+        for copy in tuple(item.copies.values()):
             is_removed = copy.part is None
             if copy.phase not in ("stopped", "failed"):
                 self._searched.pop(copy.id, None)
