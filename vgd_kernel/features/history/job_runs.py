@@ -193,8 +193,10 @@ def read_source(root: Path, file: Path, stored: StoredRun) -> tuple[str, FlowDoc
 
 def _latest(folders: dict[str, Path]) -> str:
     """Return the id of the last attempt of a job's own flow, or else that of `LATEST`."""
+    if len(folders) == 1:
+        return next(iter(folders))
     ranks: dict[str, tuple[bool, ...]] = dict.fromkeys(folders, ())
-    for id, folder in folders.items() if len(folders) > 1 else ():
+    for id, folder in folders.items():
         with contextlib.suppress(HistoryError, LookupError):
             stored = StoredRun.open(folder)
             is_job, has_failed = stored.index.get("is_job"), stored.index["state"] != "succeeded"

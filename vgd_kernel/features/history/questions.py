@@ -111,8 +111,9 @@ class MessageTraces:
             return False
         if len(self._traces) < MAX_RECORDS:
             return True
-        # the first ones may still become samples
-        traces = list(self._traces.values())[FIRST_SAMPLES * (self._samples < FIRST_SAMPLES) :]
+        traces = list(self._traces.values())
+        if self._samples < FIRST_SAMPLES:  # the first ones may still become samples
+            traces = traces[FIRST_SAMPLES:]
         spare = [trace for trace in traces if trace.taken_s or not trace.has_failed]
         for trace in spare[: MAX_RECORDS // 3]:
             self._forget(trace)

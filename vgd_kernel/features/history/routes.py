@@ -118,7 +118,12 @@ class RunViewHandler(_ViewHandler):
                 if each["name"] == stored.index["name"]
             ]
             is_same_place = entry in same and not stored.index["name"].endswith(".json")
-            chosen = entry if is_same_place else same[-1] if same else LATEST
+            if is_same_place:
+                chosen = entry
+            elif same:
+                chosen = same[-1]
+            else:
+                chosen = LATEST
             return (await histories.open(id, before, chosen))[1]
 
         source = partial(histories.source, id, run, entry, stored)

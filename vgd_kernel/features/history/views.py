@@ -112,7 +112,7 @@ def compare(before: StoredRun, after: StoredRun, registry: Registry) -> list[Jso
                 "name": nodes[id]["name"],
                 "before": one,
                 "after": other,
-                "changes": changes + ["node edited"] * is_edited,
+                "changes": [*changes, "node edited"] if is_edited else changes,
                 "is_same": False if changes else (all(digests) or not has_result or None),
             }
         )
@@ -262,7 +262,8 @@ class _Pins:
                 return False
             outputs = [[self._sample(msg) for msg in port[:20]] for port in outputs]
             self.pins[id], is_sample = write_pin(outputs, used_bytes=used), True
-        self.samples += [id] * is_sample
+        if is_sample:
+            self.samples.append(id)
         return True
 
     def _sample(self, msg: Message) -> Message:

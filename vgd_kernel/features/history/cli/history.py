@@ -99,9 +99,10 @@ def _messages(client: Client, arguments: argparse.Namespace) -> int:
     if arguments.node:
         raise FlowError("--node requires a message ID. Run the command without it to list them.")
     entries = read()["entries"]
-    for entry in () if arguments.json else entries:
-        time = datetime.fromtimestamp(entry["started"]).astimezone()
-        entry |= {"time": time.strftime("%Y-%m-%d %H:%M:%S"), "node": entry["failed_name"]}
+    if not arguments.json:
+        for entry in entries:
+            time = datetime.fromtimestamp(entry["started"]).astimezone()
+            entry |= {"time": time.strftime("%Y-%m-%d %H:%M:%S"), "node": entry["failed_name"]}
     print_rows(entries, ("id", "time", "state", "node", "error"), as_json=arguments.json)
     return 0
 
