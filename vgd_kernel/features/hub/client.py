@@ -153,9 +153,10 @@ class HubCalls(JobCalls):
         below = target.relative_to(server.root if server else target.parent)
         user = str(self._call("GET", "me")["username"])
         contents = {target: read_file(target)}
-        for canvas in target.parent.glob("*.canvas.json") if target.suffix == ".ipynb" else ():
-            if canvas.name.removesuffix(".canvas.json").encode() in contents[target]:
-                contents[canvas] = read_file(canvas)
+        if target.suffix == ".ipynb":
+            for canvas in target.parent.glob("*.canvas.json"):
+                if canvas.name.removesuffix(".canvas.json").encode() in contents[target]:
+                    contents[canvas] = read_file(canvas)
         for named in (Path(file).resolve() for file in files):
             contents |= {file: read_file(file) for file in _files_in(named)}
         paths = {

@@ -64,7 +64,9 @@ def _definitions(
     with contextlib.suppress(PlatformError):  # then no flow has them either
         stored = platform.secrets.export() or {}
     for place, values in stored.items():
-        for name, value in () if place.startswith(VARIABLES) else values.items():  # often words
+        if place.startswith(VARIABLES):  # their values are often ordinary words
+            continue
+        for name, value in values.items():
             is_external = name == VALUE and "${" in value  # each run may get another value
             seen = [(run.id, run.state) for run in runs.last().values()] if is_external else []
             yield hash((name, value, *seen)), partial(secret, place, name, value)

@@ -55,7 +55,9 @@ def create_hub(
             spaces = f'spaces_account = "{account_of_spaces}"  # runs the spaces of groups'
         else:
             folder.path.chmod(0o700)
-            spaces = 'spaces_files = "homes/{name}"' + '\nspaces_account = "root"' * is_root()
+            spaces = 'spaces_files = "homes/{name}"'
+            if is_root():
+                spaces += '\nspaces_account = "root"'
         folder.keys.mkdir(mode=0o700, exist_ok=True)
         for name in TOKENS:
             folder.renew(name)

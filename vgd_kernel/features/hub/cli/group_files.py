@@ -63,7 +63,7 @@ def _show(files: list[dict[str, Any]], *, as_json: bool) -> None:
 
 def _row(file: dict[str, Any]) -> dict[str, Any]:
     return {
-        "path": file["path"] + "/" * file["is_folder"],
+        "path": file["path"] + "/" if file["is_folder"] else file["path"],
         "bytes": None if file["is_folder"] else f"{file['size']:,}",
         "changed": f"{datetime.fromtimestamp(file['modified']).astimezone():%Y-%m-%d %H:%M}",
     }

@@ -142,7 +142,12 @@ def _without_none(names: list[str] | None) -> list[str] | None:
 
 
 def _note(log: AuditLog, name: str, before: Member | None, after: Member | None) -> None:
-    action = "added" if before is None else "removed" if after is None else "changed"
+    if before is None:
+        action = "added"
+    elif after is None:
+        action = "removed"
+    else:
+        action = "changed"
     sides = {
         side: {"roles": member.roles, "groups": member.groups}
         for side, member in (("before", before), ("after", after))

@@ -174,7 +174,9 @@ class Meter:
                 use.cpu += own + max(0.0, cores - in_nodes) / len(names)
                 if family is not None:
                     reading.workers["deployment", name].append(card.pid)
-                    reading.processes["deployment", name] += family.members * (len(names) == 1)
+                    # the processes of a shared worker belong to none of its deployments
+                    members = family.members if len(names) == 1 else ()
+                    reading.processes["deployment", name] += members
 
 
 _OF_DEPLOYMENTS = """

@@ -279,8 +279,9 @@ class Usage:
             with contextlib.suppress(VgdError):  # it was removed meanwhile
                 await self._deployments.stop_for(flow.name, ruling.text)
             # Python seldom gives memory back; the worker starts again, and so do its other flows
-            for pid in reading.workers[flow.kind, flow.name] * (ruling.resource == "memory"):
-                send_signal(pid, signal.SIGTERM)
+            if ruling.resource == "memory":
+                for pid in reading.workers[flow.kind, flow.name]:
+                    send_signal(pid, signal.SIGTERM)
         self._day(flow.kind, flow.name)["note"] = ruling.text
 
     # -- disk and ledger -----------------------------------------------------------------------

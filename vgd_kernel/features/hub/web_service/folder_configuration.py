@@ -67,7 +67,7 @@ def configure_folder(
         defaults["JupyterHub.spawner_class"] = "simple"
         homes = str(folder.path / "homes" / "{username}")
         defaults["SimpleLocalProcessSpawner.home_dir_template"] = homes
-        defaults["Spawner.args"] = ["--allow-root"] * is_root()
+        defaults["Spawner.args"] = ["--allow-root"] if is_root() else []
     for key, value in defaults.items():
         section, name = key.split(".")
         c[section].setdefault(name, value)

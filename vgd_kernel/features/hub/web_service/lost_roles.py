@@ -90,14 +90,16 @@ def work_of(place: ServerPlace, *, with_deployments: bool) -> WorkOwners:
     try:
         transport = httpx.HTTPTransport(verify=_ssl_context())
         with Client(place.url, place.token, transport=transport) as client:
-            deployers = {
-                each["name"]: (
-                    each["owner"],
-                    *(revision["owner"] for revision in client.revisions(each["name"])),
-                )
-                for each in (client.deployments() if with_deployments else ())
-                if each["desired"] == "running"
-            }
+            deployers = {}
+            if with_deployments:
+                deployers = {
+                    each["name"]: (
+                        each["owner"],
+                        *(revision["owner"] for revision in client.revisions(each["name"])),
+                    )
+                    for each in client.deployments()
+                    if each["desired"] == "running"
+                }
             owners = frozenset(str(job["owner"]) for job in client.jobs())
             return WorkOwners(str(client.me()["username"]), owners, deployers)
     except VgdError:
@@ -123,7 +125,8 @@ def enforce(place: ServerPlace, space: str, ruling: RoleDecision) -> list[str]:
     stopped = []
     try:
         for owner, may in ruling.may_run_jobs.items():
-            ask("GET", "jobs", owner, "jobs:read", *["jobs:run"] * may)
+            permissions = ["jobs:read", "jobs:run"] if may else ["jobs:read"]
+            ask("GET", "jobs", owner, *permissions)
         for name in ruling.to_stop:
             ask("POST", f"deployments/{name}/stop", "vgd", "deployments:run")
             stopped.append(name)
