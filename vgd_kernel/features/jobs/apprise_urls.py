@@ -115,7 +115,8 @@ class Destination:
         plugin, kind = self._plugin, self._kind
         if kind == "slack":
             is_gov, is_bot = "gov" in plugin.mode, plugin.mode == "bot"
-            return [("hooks." * (not is_bot) + ("slack-gov.com" if is_gov else "slack.com"), 443)]
+            domain = "slack-gov.com" if is_gov else "slack.com"
+            return [(domain if is_bot else f"hooks.{domain}", 443)]
         if kind == "ntfy" and plugin.mode == "cloud":
             return [("ntfy.sh", 443)]
         if kind in _SELF_HOSTED or kind == "workflows":

@@ -222,8 +222,9 @@ class Approvals:
                         "when the run has finished."
                     )
             yield
-            for job in jobs if may_schedule else ():
-                await asyncio.to_thread(self.approve, job, by)
+            if may_schedule:
+                for job in jobs:
+                    await asyncio.to_thread(self.approve, job, by)
 
     def follow_move(self, move: Move) -> None:
         """Update the paths in approvals, after those of the jobs."""
@@ -380,8 +381,9 @@ def used_files(target: Path, text: str, root: Path) -> set[Path]:
         if not file.parent.is_dir():
             continue
         named = {file.parent / name for name in local_code(file, [listing(file, content)])}
-        for step in _steps(content) if file.suffix == ".json" else ():
-            named |= {Path(os.path.normpath(folder / step)) for folder in (file.parent, root)}
+        if file.suffix == ".json":
+            for step in _steps(content):
+                named |= {Path(os.path.normpath(folder / step)) for folder in (file.parent, root)}
         for other in named - files:
             files.add(other)
             if other.suffix in (".json", ".ipynb"):  # `local_code` follows modules itself

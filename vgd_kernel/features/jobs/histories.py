@@ -69,9 +69,10 @@ def trim_histories(root: Path, job: Job, runs: RunTable) -> None:
     for folder, state in runs.folders(job.id, most=2 * keep + _EXTRA_RUNS):
         if places := _roots(root, folder):
             counts[state == "failed"] += 1
-            is_expired = counts[state == "failed"] > keep or size > MAX_JOB_BYTES
-            expired += [folder] * is_expired
-            size += 0 if is_expired else sum(map(_size, places))
+            if counts[state == "failed"] > keep or size > MAX_JOB_BYTES:
+                expired.append(folder)
+            else:
+                size += sum(map(_size, places))
     remove_histories(root, expired)
 
 

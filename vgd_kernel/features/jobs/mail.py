@@ -106,7 +106,9 @@ class Mail:
             {"name": each.name, "content": b64encode(each.content).decode()}
             for each in self.attachments
         ]
-        fields = ("to", "cc", "bcc", "subject", "text", "is_html", *["id"] * bool(self.id))
+        fields = ["to", "cc", "bcc", "subject", "text", "is_html"]
+        if self.id:
+            fields.append("id")
         return {name: getattr(self, name) for name in fields} | {"attachments": files}
 
 
@@ -277,7 +279,11 @@ class SmtpServer:
         bits = "8bit" if client.has_extn("8bitmime") else "7bit"
         rules = policy.SMTP.clone(utf8=is_utf8, cte_type=bits)
         content = _message(self.sender, mail, rules).as_bytes()
-        options = ["SMTPUTF8"] * is_utf8 + ["BODY=8BITMIME"] * (not content.isascii())
+        options = []
+        if is_utf8:
+            options.append("SMTPUTF8")
+        if not content.isascii():
+            options.append("BODY=8BITMIME")
         return client.sendmail(sender, to, content, options)
 
     def _log_in(self, client: smtplib.SMTP, context: ssl.SSLContext) -> None:

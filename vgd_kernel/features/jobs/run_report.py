@@ -91,7 +91,12 @@ class RunReport:
         from vgd_kernel.features.tables.pdf import to_pdf
 
         source = self.pages().get(name.removesuffix(PDF_SUFFIX) + PAGE_SUFFIX)
-        page = self._read(source) if source else b"" if name else self.page()
+        if source:
+            page = self._read(source)
+        elif name:
+            page = b""
+        else:
+            page = self.page()
         if (masked := mask(page)) == page:
             return None
         file = f"{_CACHED}-{hashlib.sha256(masked).hexdigest()[:16]}.pdf"

@@ -527,8 +527,7 @@ def stored_notify(store: SecretStore, notify: Notify) -> Notify:
     if is_apprise_receiver(notify.to) and not references_in(notify.to):
         scheme, _, rest = notify.to.strip().partition("://")
         reference = store.take_in("notifications", lambda intake: intake.reference("to", rest))
-        return notify.model_copy(
-            update={"to": f"{PREFIX * (scheme == 'https')}{scheme}://{reference}"}
-        )
+        prefix = PREFIX if scheme == "https" else ""
+        return notify.model_copy(update={"to": f"{prefix}{scheme}://{reference}"})
     moved = store.take_in("notifications", lambda intake: intake.fields({"to": notify.to}, ""))
     return notify.model_copy(update=moved)

@@ -132,25 +132,9 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
 
 def run(arguments: argparse.Namespace) -> int:
     """Run a subcommand; return 1 if an awaited run did not succeed."""
-    from vgd_kernel.features.jobs.client import job_target  # brings an HTTP client
-
     with server() as client:
         if arguments.verb == "add":
-            fields = read_fields(arguments)
-            refuse_unused(arguments, fields["trigger"]["kind"])
-            target = job_target(client, arguments.target, arguments.space, arguments.bring)
-            if arguments.space and Path(arguments.target).is_file() and not arguments.json:
-                say(f"The job runs {target} in {arguments.space}.", error=True)
-            if fields["trigger"]["kind"] == "job":
-                fields["trigger"]["job"] = client.find_job(fields["trigger"]["job"])["id"]
-
-            def create(values: dict[str, Any]) -> dict[str, Any]:
-                return client.create_job(target, **{**fields, "parameters": values})
-
-            created = send_parameters(client, target, arguments.parameter, create)
-            if created.get("watches") and not arguments.json:
-                say(f"The job watches {created['watches']}", error=True)
-            return _show_jobs(arguments, [created])
+            return _add_job(client, arguments)
         if arguments.verb == "list":
             return _show_jobs(arguments, client.jobs())
         if arguments.verb == "report":
@@ -162,23 +146,7 @@ def run(arguments: argparse.Namespace) -> int:
                 rows = [job] if arguments.json else facts
                 print_rows(rows, ("field", "value"), as_json=arguments.json)
             case "run":
-                _warn_unapproved(job)
-                warnings = client.retry_warnings(
-                    job["id"], run=arguments.resume, due_time=arguments.due
-                )
-                if not confirm_retry(warnings, arguments):
-                    return 1
-
-                def start(values: dict[str, Any]) -> dict[str, Any]:
-                    return client.run_job(
-                        job["id"], values, resume=arguments.resume, due_time=arguments.due
-                    )
-
-                started = send_parameters(client, job["target"], arguments.parameter, start)
-                if not arguments.no_wait:
-                    started = watch_run(client, job["id"], started["id"], timeout_s=float("inf"))
-                _show_runs(arguments, [started])
-                return 0 if arguments.no_wait or started["state"] == "succeeded" else 1
+                return _run_job(client, job, arguments)
             case "backfill":
                 return backfill(client, job, arguments)
             case "runs":
@@ -200,6 +168,44 @@ def run(arguments: argparse.Namespace) -> int:
                 client.remove_job(job["id"])
                 _show_jobs(arguments, [{**job, "next_run": None}])
     return 0
+
+
+def _add_job(client: Client, arguments: argparse.Namespace) -> int:
+    """Create a job, and show it."""
+    from vgd_kernel.features.jobs.client import job_target  # brings an HTTP client
+
+    fields = read_fields(arguments)
+    refuse_unused(arguments, fields["trigger"]["kind"])
+    target = job_target(client, arguments.target, arguments.space, arguments.bring)
+    if arguments.space and Path(arguments.target).is_file() and not arguments.json:
+        say(f"The job runs {target} in {arguments.space}.", error=True)
+    if fields["trigger"]["kind"] == "job":
+        fields["trigger"]["job"] = client.find_job(fields["trigger"]["job"])["id"]
+
+    def create(values: dict[str, Any]) -> dict[str, Any]:
+        return client.create_job(target, **{**fields, "parameters": values})
+
+    created = send_parameters(client, target, arguments.parameter, create)
+    if created.get("watches") and not arguments.json:
+        say(f"The job watches {created['watches']}", error=True)
+    return _show_jobs(arguments, [created])
+
+
+def _run_job(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
+    """Start a run, and wait for it unless ``--no-wait`` is given."""
+    _warn_unapproved(job)
+    warnings = client.retry_warnings(job["id"], run=arguments.resume, due_time=arguments.due)
+    if not confirm_retry(warnings, arguments):
+        return 1
+
+    def start(values: dict[str, Any]) -> dict[str, Any]:
+        return client.run_job(job["id"], values, resume=arguments.resume, due_time=arguments.due)
+
+    started = send_parameters(client, job["target"], arguments.parameter, start)
+    if not arguments.no_wait:
+        started = watch_run(client, job["id"], started["id"], timeout_s=float("inf"))
+    _show_runs(arguments, [started])
+    return 0 if arguments.no_wait or started["state"] == "succeeded" else 1
 
 
 def _approve(client: Client, job: dict[str, Any], arguments: argparse.Namespace) -> int:
@@ -267,8 +273,9 @@ def _job_row(job: dict[str, Any]) -> dict[str, Any]:
 
 def _show_runs(arguments: argparse.Namespace, runs: list[dict[str, Any]]) -> None:
     print_rows(runs if arguments.json else _run_rows(runs), _RUN, as_json=arguments.json)
-    for run in () if arguments.json else runs:
-        _warn_of_undelivered(f"run {run['id']}", run)
+    if not arguments.json:
+        for run in runs:
+            _warn_of_undelivered(f"run {run['id']}", run)
 
 
 def _warn_of_undelivered(subject: str, run: dict[str, Any]) -> None:

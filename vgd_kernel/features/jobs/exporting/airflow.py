@@ -56,15 +56,17 @@ def to_airflow(workflow: Workflow, today: date) -> Export:
     plan, names = workflow.plan, step_names(workflow.steps, "_", _RESERVED)
     notes = all_notes(workflow, _notes(plan))
     options = dict(_options(workflow, today))
-    sdk_names = ["Param"] * bool(workflow.parameters) + ["dag", "get_current_context", "task"]
+    sdk_names = ["dag", "get_current_context", "task"]
+    if workflow.parameters:
+        sdk_names.insert(0, "Param")
     if "Timetable" in options["schedule"]:
         sdk_names.insert(0, options["schedule"].partition("(")[0])
-    times = ["UTC", "datetime"] * ("start_date" in options)
+    times = ["UTC", "datetime"] if "start_date" in options else []
     if "default_args" in options or isinstance(plan.trigger, IntervalTrigger):
         times.append("timedelta")
     tasks = [_task(step, names, workflow.parameters) for step in workflow.steps]
     code = Template(files(__package__).joinpath("airflow.py.in").read_text("utf-8")).substitute(
-        notes=comment(notes) + "\n" * bool(notes),
+        notes=comment(notes) + ("\n" if notes else ""),
         datetime_import=f"from datetime import {', '.join(times)}\n" if times else "",
         sdk_names=", ".join(sdk_names),
         kernel=literal(plan.kernel or None),

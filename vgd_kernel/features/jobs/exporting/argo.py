@@ -82,7 +82,8 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
         documents.append(_resource("CronWorkflow", name, schedule))
     notes = all_notes(workflow, _notes(plan, is_scheduled=bool(schedule)))
     text = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
-    return Export(_HEADER + "#\n" * bool(notes) + comment(notes) + text, notes)
+    separator = "#\n" if notes else ""
+    return Export(_HEADER + separator + comment(notes) + text, notes)
 
 
 class _Dumper(yaml.SafeDumper):
@@ -94,7 +95,11 @@ class _Dumper(yaml.SafeDumper):
     def represent_text(self, text: str) -> yaml.ScalarNode:
         # PyYAML leaves these bare, and the YAML of Kubernetes takes them for booleans or numbers
         is_ambiguous = re.fullmatch(r"[yYnN]|[-+.\d][\w.+-]*", text)
-        style = "|" if "\n" in text else "'" if is_ambiguous else None
+        style = None
+        if "\n" in text:
+            style = "|"
+        elif is_ambiguous:
+            style = "'"
         return self.represent_scalar("tag:yaml.org,2002:str", text, style)
 
 

@@ -6,7 +6,7 @@ the payload, else from earlier results.
 
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Collection, Iterator, Mapping
 from dataclasses import dataclass
 from graphlib import CycleError, TopologicalSorter
 from keyword import iskeyword
@@ -157,8 +157,9 @@ def _notes_on_omitted(
         is_frame = is_structural(kind) and not kind.startswith("subflow:")
         if is_frame or node["id"] in carried:
             own = node.get("vgd")
-            for key in own if isinstance(own, Mapping) else ():
-                yield f'The setting "{key}" of {mention(node)} is not exported.'
+            if isinstance(own, Mapping):
+                for key in own:
+                    yield f'The setting "{key}" of {mention(node)} is not exported.'
         elif kind not in (*PASS_THROUGH, "comment"):
             why = "no notebook depends on it" if node["id"] in enabled else "it is disabled"
             yield f"T{mention(node)[1:]} is not exported: {why}."
@@ -189,6 +190,41 @@ def read_workflow(document: FlowDocument, folder: Path, plan: JobPlan) -> Workfl
     return Workflow(plan, reader.parameters, steps, tuple(notes))
 
 
+class _StepInputs:
+    """The source of each parameter of a step. At first, parameters are matched by name."""
+
+    def __init__(
+        self,
+        declared: Collection[str] | None,
+        offered: dict[str, Any],
+        after: tuple[str, ...],
+        earlier: list[str],
+    ) -> None:
+        self._offered, self._after, self._earlier = offered, after, earlier
+        by_name = [*(id for id in earlier if id not in after), *after]
+        self.results = {name: tuple(Result(id, name) for id in by_name) for name in declared or ()}
+        self.constants = {k: v for k, v in offered.items() if declared is None or k in declared}
+        self.variables: dict[str, Variable] = {}
+
+    def take_from_message(self, parameter: str, path: Any, where: str) -> None:
+        """Fill a parameter from a message property: an earlier result, or an initial value."""
+        match parse_message_path(to_text(path)):
+            case ("payload", str(key)) if self._after:
+                named = [Result(id, key) for id in self._after]
+            case ("steps", str(id), str(key)) if id in self._earlier:
+                named = [Result(id, key)]
+            case ("payload", str(key)) if key in self._offered:
+                self.constants[parameter], named = self._offered[key], []
+            case _:
+                raise ExportError(
+                    f"{where} is msg.{path}, which cannot be exported. Use "
+                    "msg.payload.NAME or msg.steps.ID.NAME to refer to a result of an "
+                    "earlier notebook."
+                )
+        others = (each for each in self.results.get(parameter, ()) if each not in named)
+        self.results[parameter] = (*others, *named)
+
+
 class _Reader:
     """Reads steps, each after those that it waits for."""
 
@@ -208,50 +244,16 @@ class _Reader:
         after = tuple(source["id"] for source in sources if source["type"] == "notebook")
         earlier = list(dict.fromkeys(id for source in after for id in self._history[source]))
         self._history[node["id"]] = [*earlier, node["id"]]
-        payload = None if sources else self._values.get("payload")
-        if sources and not after:
-            payload = self._payload(sources[0])
-        offered = payload if isinstance(payload, dict) else {}
+        offered = {} if after else self._initial_values(sources)
         if declared is None and after:
             self.notes.append(
                 f"{config.notebook} is not a Python notebook, so it receives only the results "
                 "listed in its node."
             )
 
-        by_name = [*(id for id in earlier if id not in after), *after]
-        results = {name: tuple(Result(id, name) for id in by_name) for name in declared or ()}
-        constants = {k: v for k, v in offered.items() if declared is None or k in declared}
-        variables: dict[str, Variable] = {}
-        for row in {row.p: row for row in config.parameters if row.p}.values():
-            where = f'the parameter "{row.p}" of {mention(node)}'
-            if not row.p.isidentifier() or iskeyword(row.p):
-                raise ExportError(f"{where} is not a valid name. Use an identifier such as day_1.")
-            name = variable_in(row.v)
-            if row.vt == "env" or (name and row.vt in ("str", "num", "bool")):
-                name = name or to_text(row.v)
-                variable = read_variable(name, node, self._document, self._values, where)
-                value = variable.default
-                value = value if row.vt == "env" else constant(value, row.vt, where)
-                variables[row.p] = Variable(name, value)
-                constants.pop(row.p, None)
-            elif row.vt != "msg":
-                constants[row.p] = constant(row.v, row.vt, where)
-            else:
-                match parse_message_path(to_text(row.v)):
-                    case ("payload", str(key)) if after:
-                        named = [Result(id, key) for id in after]
-                    case ("steps", str(id), str(key)) if id in earlier:
-                        named = [Result(id, key)]
-                    case ("payload", str(key)) if key in offered:
-                        constants[row.p], named = offered[key], []
-                    case _:
-                        raise ExportError(
-                            f"{where} is msg.{row.v}, which cannot be exported. Use "
-                            "msg.payload.NAME or msg.steps.ID.NAME to refer to a result of an "
-                            "earlier notebook."
-                        )
-                others = (each for each in results.get(row.p, ()) if each not in named)
-                results[row.p] = (*others, *named)
+        inputs = _StepInputs(declared, offered, after, earlier)
+        self._read_form(node, config, inputs)
+        constants, variables = inputs.constants, inputs.variables
 
         defaults = {name: variable.default for name, variable in variables.items()}
         typed = in_types(
@@ -267,8 +269,32 @@ class _Reader:
             after,
             {name: typed[name] for name in constants},
             {name: variable.name for name, variable in variables.items()},
-            {name: each for name, each in results.items() if each and name not in typed},
+            {name: each for name, each in inputs.results.items() if each and name not in typed},
         )
+
+    def _initial_values(self, sources: tuple[Node, ...]) -> dict[str, Any]:
+        """Return the values in the payload of a step that follows no other notebook."""
+        payload = self._payload(sources[0]) if sources else self._values.get("payload")
+        return payload if isinstance(payload, dict) else {}
+
+    def _read_form(self, node: Node, config: Notebook, inputs: _StepInputs) -> None:
+        """Add the parameters that a node's form sets; of rows with one name, the last counts."""
+        for row in {row.p: row for row in config.parameters if row.p}.values():
+            where = f'the parameter "{row.p}" of {mention(node)}'
+            if not row.p.isidentifier() or iskeyword(row.p):
+                raise ExportError(f"{where} is not a valid name. Use an identifier such as day_1.")
+            name = variable_in(row.v)
+            if row.vt == "env" or (name and row.vt in ("str", "num", "bool")):
+                name = name or to_text(row.v)
+                variable = read_variable(name, node, self._document, self._values, where)
+                value = variable.default
+                value = value if row.vt == "env" else constant(value, row.vt, where)
+                inputs.variables[row.p] = Variable(name, value)
+                inputs.constants.pop(row.p, None)
+            elif row.vt != "msg":
+                inputs.constants[row.p] = constant(row.v, row.vt, where)
+            else:
+                inputs.take_from_message(row.p, row.v, where)
 
     def _notebook(self, node: Node, config: Notebook) -> dict[str, Any]:
         """Return the notebook of a node, and note what other engines do differently."""

@@ -42,7 +42,12 @@ def other_values(payload: Any) -> list[str]:
     if all(part is payload for _, part in _parts(payload, "", "")):
         return []
     pairs = payload.items() if isinstance(payload, Mapping) else (("", x) for x in payload)
-    return [f"{key}: " * (key != "") + as_text(x) for key, x in pairs if not _is_part(x)]
+    lines = []
+    for key, value in pairs:
+        if not _is_part(value):
+            label = f"{key}: " if key != "" else ""
+            lines.append(label + as_text(value))
+    return lines
 
 
 def _no_rows(name: str) -> Attachment:

@@ -125,7 +125,9 @@ class SendEmail(NodeWithCredentials):
 
     def _port(self) -> int:
         port = self.port.strip()
-        return (int(port) if port.isdecimal() else 0) if port else _PORTS[self.security]
+        if not port:
+            return _PORTS[self.security]
+        return int(port) if port.isdecimal() else 0
 
     def input_files(self) -> Iterable[Input]:
         return inputs_named(self.file)
@@ -161,8 +163,9 @@ class SendEmail(NodeWithCredentials):
             if not to:
                 raise FlowError("The email has no recipient. Fill in To, or set msg.to.")
             title = as_text(msg.get("topic")) or subject
-            # a joined list has the topic of its last item only
-            stem = (subject if self.subject.strip() else "attachment") if has_merge else title
+            stem = title
+            if has_merge:  # a joined list has the topic of its last item only
+                stem = subject if self.subject.strip() else "attachment"
             files = of_payload(msg, title, stem, suffix, ctx)
             if not self.message.strip():
                 payload = msg.get("payload")
@@ -199,7 +202,8 @@ class SendEmail(NodeWithCredentials):
             except Exception as error:
                 ctx.status("red", "ring", str(error)[:80] if isinstance(error, VgdError) else "")
                 raise
-            ctx.status("green", "dot", f"sent to {count} recipient{'s' * (count > 1)}")
+            noun = "recipients" if count > 1 else "recipient"
+            ctx.status("green", "dot", f"sent to {count} {noun}")
             return msg
 
         return ctx.parallel(work, at_once=1)
@@ -226,10 +230,11 @@ class SendEmail(NodeWithCredentials):
         guard.check_host(host, self._port())
         if "@" not in (sender := self.sender.strip() or user):
             raise FlowError("The email has no sender. Fill in From under SMTP server.")
-        is_local = is_loopback(host) and self.security in ("starttls", "none")
+        advice = "Check the SMTP server and the credentials of this node."
+        if is_loopback(host) and self.security in ("starttls", "none"):
+            advice += " For a relay on this machine, choose the security Auto."
         return SmtpServer(
             host, self._port(), self.security, address_list(sender), user, password,
-            advice="Check the SMTP server and the credentials of this node."
-            + " For a relay on this machine, choose the security Auto." * is_local,
+            advice=advice,
             plaintext_advice="Choose STARTTLS or SSL/TLS.",
         ).send  # fmt: skip

@@ -76,12 +76,14 @@ class Backfill:
             (each["due_time"], BACKFILL_ACTIONS[each["action"]])
             for each in self.times[:SHOWN_TIMES]
         ]
+        if hidden > 0:
+            rows.append((f"{hidden} more in .times", ""))
         return card(
             f"backfill {self._range()}",
             state=status["state"],
             facts={"runs": self._progress(status)},
             columns=("due time", "action"),
-            rows=rows + [(f"{hidden} more in .times", "")] * (hidden > 0),
+            rows=rows,
         )
 
     def _range(self) -> str:
@@ -253,9 +255,14 @@ class BaseJob:
 
     def _repr_html_(self) -> str:
         status, runs = self.status(), self._server().runs(self.id)[:SHOWN_RUNS]
+        state = ""
+        if status.get("problem"):
+            state = "missing"
+        elif status["paused"]:
+            state = "paused"
         return card(
             status["name"],
-            state="missing" if status.get("problem") else "paused" if status["paused"] else "",
+            state=state,
             about=status.get("problem", ""),
             facts={
                 "runs": status["target"],

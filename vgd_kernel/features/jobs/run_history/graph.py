@@ -188,7 +188,9 @@ class Graph:
 
     def _files_read(self, id: str, folder: Path) -> Iterator[str]:
         config = self.config(id)
-        for each in config.input_files() if config else ():
+        if not config:
+            return
+        for each in config.input_files():
             if each.is_module or each.access != "read":
                 continue
             if not (folder / each.name).is_file():

@@ -148,25 +148,11 @@ class Indexer:
         ports = range(len(entry.get("wires") or ()))
         sent = list(counters.sent) if counters else [record.sent.get(port, 0) for port in ports]
         received = counters.received if counters else record.received
-        is_holding = entry["type"] in _HOLDING and received and not any(sent)
-        # the task of a node that has sent its result cannot end while a later node blocks the loop
-        is_done = self._graph.sends_once(id) and sum(sent) >= max(1, received)
-        if record.uncaught or id in state.faults:
-            outcome = "failed"
-        elif (id in state.at_work and not is_done) or (is_holding and state.counters):
-            outcome = "interrupted"
-        elif _was_only_planned(record):
-            outcome = "not run"
-        else:
-            outcome = "succeeded" if record.first_s and (received or any(sent)) else "not run"
+        outcome = self._outcome(id, record, state, received, sent)
         if outcome == "interrupted":
             duration_s = time.time() - (record.first_s or self._record.started_s)
-        elif id in state.times and received:
-            duration_s = state.times[id] * received
-        elif received or not state.counters or not record.first_s:
-            duration_s = record.last_s - record.first_s
-        else:  # a source that works from the start
-            duration_s = record.last_s - self._record.started_s
+        else:
+            duration_s = self._duration_s(id, record, state, received)
         status, fault = state.statuses.get(id), state.faults.get(id)
         shown = status and status.text and shown_status(status.text)
         is_cached = outcome == "succeeded" and self._graph.runs_notebook(id) and _is_cached(record)
@@ -191,6 +177,29 @@ class Indexer:
             if fault and not record.failures
             else [],
         }
+
+    def _outcome(
+        self, id: str, record: NodeRecord, state: RunState, received: int, sent: list[int]
+    ) -> str:
+        """Return whether a node succeeded, failed, was interrupted or was not run."""
+        is_holding = self._graph.nodes[id]["type"] in _HOLDING and received and not any(sent)
+        # the task of a node that has sent its result cannot end while a later node blocks the loop
+        is_done = self._graph.sends_once(id) and sum(sent) >= max(1, received)
+        if record.uncaught or id in state.faults:
+            return "failed"
+        if (id in state.at_work and not is_done) or (is_holding and state.counters):
+            return "interrupted"
+        if _was_only_planned(record):
+            return "not run"
+        return "succeeded" if record.first_s and (received or any(sent)) else "not run"
+
+    def _duration_s(self, id: str, record: NodeRecord, state: RunState, received: int) -> float:
+        """Return the working time of a node that was not interrupted."""
+        if id in state.times and received:
+            return state.times[id] * received
+        if received or not state.counters or not record.first_s:
+            return record.last_s - record.first_s
+        return record.last_s - self._record.started_s  # a source that works from the start
 
     def _add_whole_sides(
         self, nodes: Mapping[str, Json], records: Mapping[str, NodeRecord], broken: list[str]
@@ -256,8 +265,9 @@ class Indexer:
             return known
         fits = size <= WHOLE_BYTES and self._whole_bytes + size <= WHOLE_TOTAL_BYTES
         if size > SMALL_BYTES and not omitted:
-            self._whole_bytes += size * fits
-            if not fits:
+            if fits:
+                self._whole_bytes += size
+            else:
                 copy = Snapshot(msg, SMALL_BYTES)
                 msg, omitted = copy.msg, copy.omitted
         if omitted and id(sample) in self._offending:

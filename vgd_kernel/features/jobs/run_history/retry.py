@@ -141,6 +141,15 @@ class Retry:
                 for id in new.nodes
                 if id in {*changes, *broken} and not any(s in path for s, _ in new.incoming[id])
             ] or broken
+        self._add_replays(plan, path)
+        skipped = [id for id in new.nodes if self._has_run(id) and id not in plan.nodes]
+        self._write_note(plan, changes, skipped)
+        self._warn_of_steps(plan, skipped)
+        return plan
+
+    def _add_replays(self, plan: RetryPlan, path: set[str]) -> None:
+        """Add the stored messages to send again. ``path`` has the nodes that follow a change."""
+        broken, new = self._broken, self._new
         for id in (id for id in new.nodes if id in plan.nodes):
             if id in broken and not self._restarts_whole(id):
                 self._replay_failed(plan, id)
@@ -150,12 +159,15 @@ class Retry:
                     continue  # it gets all of its messages again
             self._resume(plan, id)
         plan.replays.sort(key=lambda replay: replay.time_s)
+
+    def _write_note(self, plan: RetryPlan, changes: dict[str, str], skipped: list[str]) -> None:
+        """Explain where the retry starts and what it skips, with warnings about unread files."""
+        new = self._new
         source = "with the stored input" if plan.replays else "from the beginning of its branch"
         plan.note = f"The retry starts at {self._names(plan.starts)}"
         plan.note += f", because {'; '.join(changes.values())}." if changes else f" {source}."
-        skipped = [id for id in new.nodes if self._has_run(id) and id not in plan.nodes]
-        effects = [id for id in skipped if not new.is_repeatable(id)]
-        plan.note += f" Not run again: {self._names(effects[:8])}." if effects else ""
+        if effects := [id for id in skipped if not new.is_repeatable(id)]:
+            plan.note += f" Not run again: {self._names(effects[:8])}."
         if files := sorted({name for id in skipped for name in self._changed_files(id)}):
             plan.warnings.append(f"Changed since, but not read again: {', '.join(files[:8])}.")
         readers = (
@@ -166,6 +178,10 @@ class Retry:
                 f"The file of {unseen} was not read again. If it has changed, start a new run."
             )
         plan.note = " ".join([plan.note, *plan.warnings])
+
+    def _warn_of_steps(self, plan: RetryPlan, skipped: list[str]) -> None:
+        """Add warnings about the steps that are reused and the notebooks that run again."""
+        new = self._new
         for id in filter(new.is_step, skipped):
             plan.warnings += self._stored.nodes[id]["warnings"]
             begun = [run.begun for run in self._runs(id)[1]] or [self._stored.index["started"]]
@@ -175,7 +191,6 @@ class Retry:
         for id in sorted(plan.repeated):
             if notebook := new.notebook(id, self._folder):
                 plan.warnings.append(repeat_warning(notebook.name))
-        return plan
 
     def _resume(self, plan: RetryPlan, id: str) -> None:
         if state := self._stored.index.get("states", {}).get(id):
@@ -357,9 +372,10 @@ class Retry:
         if any(node["sent"]) and not self._was_deferred(id):
             return False
         failed = {each["number"] for each in node["failed"]["messages"]}
-        has_all_failed = (
-            max(len(failed), node["failed"]["count"] * (0 in failed)) >= node["received"]
-        )
+        failed_count = len(failed)
+        if 0 in failed:  # messages without a number cannot be told apart
+            failed_count = max(failed_count, node["failed"]["count"])
+        has_all_failed = failed_count >= node["received"]
         is_single = node["received"] <= 1 or node["is_left_out"]
         return bool(has_all_failed or is_single or self._old.combines(id))
 

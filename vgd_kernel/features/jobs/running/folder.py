@@ -101,14 +101,18 @@ def begin_appends(folder: Path, *, is_incomplete: bool = False) -> None:
     origins = set(record.get("origins", ()))
     files, retried = [own], own  # a worker may only have the log that its server has begun
     is_first = origins <= {record.get("run")} and record.get("since") == record.get("started")
-    for each in () if is_first else folder.parent.glob("*"):
-        other = read_record(each)
-        if origins.intersection(other.get("origins", ())):
-            files.append(each / APPENDS)
-            retried = each / APPENDS if other["run"] == record["retried"] else retried
+    if not is_first:
+        for each in folder.parent.glob("*"):
+            other = read_record(each)
+            if origins.intersection(other.get("origins", ())):
+                files.append(each / APPENDS)
+                retried = each / APPENDS if other["run"] == record["retried"] else retried
     # a retry from a node does not repeat the finished appends, so it would never reach them
     reached = [each for each in last_attempt(retried) if record["retried"] and not each.is_nested]
-    if writes := read_writes(files) + [UNKNOWN] * is_incomplete:
+    writes = read_writes(files)
+    if is_incomplete:
+        writes = [*writes, UNKNOWN]
+    if writes:
         store(own, [None, *writes, None, *reached])  # copies, since the other runs may expire
 
 

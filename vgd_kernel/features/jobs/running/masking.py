@@ -23,7 +23,9 @@ def masked(value: Any, secrets: Collection[str]) -> Any:
         return {key: masked(item, secrets) for key, item in value.items()}
     if isinstance(value, list):
         return [masked(item, secrets) for item in value]
-    for secret in sorted(secrets, key=len, reverse=True) if isinstance(value, str) else ():
+    if not isinstance(value, str):
+        return value
+    for secret in sorted(secrets, key=len, reverse=True):
         if len(secret) >= SHORTEST:
             value = without(value, set(encoded_forms(secret)))
         elif len(secret) >= _SHORTEST_WORD:

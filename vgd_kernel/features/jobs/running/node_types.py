@@ -31,7 +31,9 @@ def missing_package(target: Path, text: bytes) -> str:
     A worker that sees the original file runs that, in which the names are not qualified.
     """
     registry = installed()
-    for entry in FlowDocument.from_json(text.decode()) if kind_of(target) == "flow" else ():
+    if kind_of(target) != "flow":
+        return ""
+    for entry in FlowDocument.from_json(text.decode()):
         package, _, plain = entry["type"].partition(":")
         is_namesake = package != "vgd" and plain and registry.get(BUILTIN_PREFIX + plain)
         if is_namesake and registry.get(entry["type"]) is None:

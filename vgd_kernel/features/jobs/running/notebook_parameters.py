@@ -73,9 +73,10 @@ def untagged(notebook: Mapping[str, Any]) -> list[str]:
 
 def untagged_warning(notebook: Path, names: Sequence[str]) -> str:
     """Return the warning that a notebook ignores values for these names, with the remedy."""
+    noun = "values" if len(names) > 1 else "value"
     return (
         f"{notebook.name} sets {', '.join(names)} itself and ignores the incoming "
-        f"value{'s' * (len(names) > 1)}, because no cell is tagged '{TAG}'. In JupyterLab, select "
+        f"{noun}, because no cell is tagged '{TAG}'. In JupyterLab, select "
         f"the cell, open the Property Inspector (the gears on the right) and add the tag '{TAG}'."
     )
 
@@ -111,7 +112,9 @@ def _parse(source: str) -> dict[str, Parameter]:
         if not time_type and kind not in TYPES:
             time_type = _time_type(statement.value)
         is_decimal = "Decimal" in (kind, _last_name(getattr(statement.value, "func", None)))
-        object_type = "" if default is not None else "Decimal" if is_decimal else time_type
+        object_type = ""
+        if default is None:
+            object_type = "Decimal" if is_decimal else time_type
         is_converted = bool(object_type) and kind == object_type
         kind = kind if kind in TYPES else ""
         for target in targets:

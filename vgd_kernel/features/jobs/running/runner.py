@@ -298,10 +298,9 @@ def _order(
                 conceal(secrets[name])
         variables = {**variables, SECRETS_VARIABLE: json.dumps(secrets)}
     needed = [*(prepared.folder / HISTORY / RETRIED).glob("*"), *prepared.folder.glob(RESULTS)]
-    files = {
-        path.relative_to(prepared.folder).as_posix(): path.read_bytes()
-        for path in (needed if RETRY_VARIABLE in variables else ())
-    }
+    files = {}
+    if RETRY_VARIABLE in variables:
+        files = {path.relative_to(prepared.folder).as_posix(): path.read_bytes() for path in needed}
     log = prepared.folder / APPENDS
     appends = log.read_bytes() if log.is_file() else b""
     store(log, [UNKNOWN])  # it remains unless the worker's own log replaces the file

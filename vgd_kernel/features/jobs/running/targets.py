@@ -60,12 +60,13 @@ def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
     known, kind = read_parameters(target), kind_of(target)
     if known is None:
         return dict(arguments)
-    for name, value in arguments.items() if kind == "flow" else ():
-        if foreign_references(name, value):  # starting a run must not allow choosing secrets
-            raise ParameterError(
-                f"The parameter {name!r} refers to a stored secret. Pass the value directly.",
-                name=name,
-            )
+    if kind == "flow":
+        for name, value in arguments.items():
+            if foreign_references(name, value):  # starting a run must not allow choosing secrets
+                raise ParameterError(
+                    f"The parameter {name!r} refers to a stored secret. Pass the value directly.",
+                    name=name,
+                )
     return in_types(known, arguments, of=f"the {kind} {target.name}", more=kind == "notebook")
 
 
