@@ -108,6 +108,17 @@ def _ready(seen: Observation) -> Condition:
         return seen.moving
     if not target:
         return Condition(False, "Stopped", "spec.replicas is 0.")
+    if (problem := _deployment_problem(deployment)) is not None:
+        return problem
+    if (problem := _pod_problem(seen, deployment)) is not None:
+        return problem
+    where = "1 pod" if target == 1 else f"{target} pods"
+    text = f"Revision {deployment['revision']} is running on {where}."
+    return Condition(True, "Running", text + _data_notes(seen))
+
+
+def _deployment_problem(deployment: Mapping[str, Any]) -> Condition | None:
+    """Return why the deployment is not ready according to the server, or None."""
     if deployment["state"] == "failed":
         return Condition(False, "Failed", deployment["reason"])
     if deployment["rollout"]:
@@ -117,6 +128,12 @@ def _ready(seen: Observation) -> Condition:
     condition = shown(deployment)
     if deployment["state"] == "running" and condition["state"] not in ("running", "busy"):
         return Condition(False, condition["state"].capitalize(), condition["reason"])
+    return None
+
+
+def _pod_problem(seen: Observation, deployment: Mapping[str, Any]) -> Condition | None:
+    """Return why not all pods run the current revision yet, or None."""
+    target = seen.target
     workers = seen.workers or {"metadata": {}}
     pods = workers.get("status", {})
     if seen.joined != target or pods.get("replicas") != target:
@@ -136,11 +153,16 @@ def _ready(seen: Observation) -> Condition:
         return Condition(False, "Starting", deployment["reason"] or "The replicas are starting.")
     if pods.get("readyReplicas", 0) < target:
         return Condition(False, "Starting", "The pods have not passed their readiness probes yet.")
-    where = "1 pod" if target == 1 else f"{target} pods"
-    text = f"Revision {deployment['revision']} is running on {where}."
+    return None
+
+
+def _data_notes(seen: Observation) -> str:
+    """Return sentences about the data that the pods hold, each with a leading space."""
+    workers = seen.workers or {"metadata": {}}
+    text = ""
     if seen.needs.stores_data and claim_in(dict(workers)) is None:
         text += " It has no volume, so its data is lost when a pod is replaced; see spec.storage."
-    elif seen.needs.stores_data and target > 1:
+    elif seen.needs.stores_data and seen.target > 1:
         text += " Each pod has its own tables and files."
     if seen.is_delivering:
         text += " Scaling down waits until the surplus pods have delivered their waiting messages."
@@ -150,7 +172,7 @@ def _ready(seen: Observation) -> Condition:
             f"volumes, starting with {seen.unused_claim}. Scale up to use them, or delete those "
             "claims to discard them."
         )
-    return Condition(True, "Running", text)
+    return text
 
 
 def _obstacle(pod: Json | None) -> str:
