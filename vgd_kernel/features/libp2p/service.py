@@ -161,7 +161,9 @@ class RunningPeer:
             self._process = None
             update_peer(self, {})
         died = f"Node.js {ending.reason}. It is being restarted."
-        problem = "" if self._leaving.is_set() else refusals[0] if refusals else died
+        problem = ""
+        if not self._leaving.is_set():
+            problem = refusals[0] if refusals else died
         self._pending.fail_all(lambda: PeerError(problem or "The peer was stopped."))
         self._change({}, problem)
 

@@ -49,7 +49,8 @@ def join(ctx: Context, id: str) -> Peer | None:
     def show() -> None:
         nonlocal last
         count = len({connection["peer"] for connection in peer.facts.get("connections", ())})
-        status: tuple[Any, ...] = ("green", "dot", f"{count} peer{'s' * (count != 1)}")
+        noun = "peer" if count == 1 else "peers"
+        status: tuple[Any, ...] = ("green", "dot", f"{count} {noun}")
         if peer.problem:
             status = ("red", "ring", peer.problem.partition(". ")[0].partition(" (")[0])
         elif not count:
