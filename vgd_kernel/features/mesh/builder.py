@@ -155,7 +155,9 @@ def _rank(link: Connection) -> tuple[int, int]:
 
 
 def _path(via: str, *, is_up: bool) -> Literal["up", "relayed", "down"]:
-    return "down" if not is_up else "relayed" if via else "up"
+    if not is_up:
+        return "down"
+    return "relayed" if via else "up"
 
 
 def _unreachable(machine: Machine, reason: str) -> Machine:

@@ -51,11 +51,11 @@ def seconds_of(moment: Moment, now_s: float) -> float:
 def summary(snapshot: MeshSnapshot) -> str:
     """Return a line with the leader and the counts of machines and problems."""
     machines = snapshot.machines
-    counts = {
-        f"{role}{'s' * (count != 1)}": count
-        for key, role in (("server", "server"), ("worker", "worker"), ("peer", "libp2p peer"))
-        if (count := sum(machine.role == key for machine in machines))
-    }
+    counts = {}
+    for key, role in (("server", "server"), ("worker", "worker"), ("peer", "libp2p peer")):
+        if count := sum(machine.role == key for machine in machines):
+            noun = role if count == 1 else f"{role}s"
+            counts[noun] = count
     for state in ("suspect", "apart", "refused"):
         counts[state] = sum(machine.state == state for machine in machines)
     counts["relayed"] = sum(link.state == "relayed" for link in snapshot.links)

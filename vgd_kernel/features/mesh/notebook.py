@@ -158,14 +158,22 @@ def _marks(
         if machine.id not in named:
             return ""
         name = f"…{machine.name[-8:]}" if machine.role == "peer" else machine.name
-        note = "leader" if machine.leads else "" if machine.state == "alive" else machine.state
+        note = ""
+        if machine.leads:
+            note = "leader"
+        elif machine.state != "alive":
+            note = machine.state
         runs = sorted({part.deployment for part in machine.parts})[:2]
         below = escape(", ".join(filter(None, (note, *runs))))
         return f"<b>{escape(name)}</b>" + (f"<br>{below}" if below else "")
 
     def outward(x: float, y: float) -> str:
-        row = "top" if y > 0.3 else "bottom" if y < -0.3 else "middle"
-        return f"{row} {'right' if x > 0.3 else 'left' if x < -0.3 else 'center'}"
+        row, column = "middle", "center"
+        if abs(y) > 0.3:
+            row = "top" if y > 0 else "bottom"
+        if abs(x) > 0.3:
+            column = "right" if x > 0 else "left"
+        return f"{row} {column}"
 
     return {
         "type": "scatter",
