@@ -148,8 +148,10 @@ _VALUES = tuple(
 
 def _plain(value: float) -> str:
     """Return a number as Go's ``%v`` prints it."""
-    if not math.isfinite(value):
-        return "NaN" if math.isnan(value) else ("+Inf" if value > 0 else "-Inf")
+    if math.isnan(value):
+        return "NaN"
+    if math.isinf(value):
+        return "+Inf" if value > 0 else "-Inf"
     number = Decimal(repr(float(value))).normalize()
     if -4 <= number.adjusted() < 21:
         return f"{number:f}"
@@ -162,10 +164,11 @@ def _humanize(value: float, base: int = 1000) -> str:
         if abs(value) < base:
             break
         value, prefix = value / base, larger if base == 1000 else f"{larger}i"
-    for smaller in "munpfazy" if base == 1000 else "":
-        if not 0 < abs(value) < 1:
-            break
-        value, prefix = value * 1000, smaller
+    if base == 1000:
+        for smaller in "munpfazy":
+            if not 0 < abs(value) < 1:
+                break
+            value, prefix = value * 1000, smaller
     return f"{value:.4g}{prefix}"
 
 
@@ -177,7 +180,8 @@ def _duration(seconds: float) -> str:
     parts = [(minutes // 1440, "d"), (minutes // 60 % 24, "h"), (minutes % 60, "m"), (second, "s")]
     while not parts[0][0]:
         del parts[0]
-    return "-" * (seconds < 0) + " ".join(f"{count}{unit}" for count, unit in parts)
+    sign = "-" if seconds < 0 else ""
+    return sign + " ".join(f"{count}{unit}" for count, unit in parts)
 
 
 _FORMATS: Mapping[str, Callable[[float], str]] = {

@@ -106,7 +106,9 @@ def _show(overview: dict[str, Any], arguments: argparse.Namespace) -> None:
     if alert is None:
         raise FlowError(f'Alert "{arguments.id}" was not found. See `vgd alerts`.')
     _print_alerts([alert], arguments)
-    for text in () if arguments.json else filter(None, (alert["description"], alert["runbook"])):
+    if arguments.json:
+        return
+    for text in filter(None, (alert["description"], alert["runbook"])):
         print()
         say(text)
 

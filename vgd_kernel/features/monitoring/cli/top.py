@@ -159,4 +159,6 @@ def _cells(flow: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def _rate(value: float | None) -> str:
-    return "-" if value is None else f"{value:,.0f}" if value >= 10 or not value else f"{value:.1f}"
+    if value is None:
+        return "-"
+    return f"{value:,.0f}" if value >= 10 or not value else f"{value:.1f}"

@@ -63,7 +63,9 @@ class History:
         """Retain the samples that these selectors need from now on."""
         self._ranges, self.is_cut = {}, False
         for selector in selectors:
-            self._ranges.setdefault(selector.name, []).extend([selector] * bool(selector.range_s))
+            ranges = self._ranges.setdefault(selector.name, [])
+            if selector.range_s:
+                ranges.append(selector)
 
     def advance(self, now_s: float, wall_s: float, samples: Iterable[Sample]) -> None:
         """Take the samples of a later moment; a series that is not among them is stale."""
@@ -231,10 +233,11 @@ def _matched(
     """Match two vectors; return the labels, both operands, and the value a comparison returns."""
     many, one = (right, left) if binary.many == "right" else (left, right)
     partners: dict[Labels, Labels] = {}
-    for labels in one if many else ():
-        group = _group(labels, binary.matching)
-        if partners.setdefault(group, labels) != labels:
-            raise _ambiguous(binary.operator, group)
+    if many:
+        for labels in one:
+            group = _group(labels, binary.matching)
+            if partners.setdefault(group, labels) != labels:
+                raise _ambiguous(binary.operator, group)
     rows = []
     for labels, value in many.items():
         group = _group(labels, binary.matching)

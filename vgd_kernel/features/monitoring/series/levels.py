@@ -66,7 +66,9 @@ def flow_levels(snapshot: Snapshot, flow: str) -> dict[str, float]:
 def levels_of(snapshot: Snapshot) -> Iterator[tuple[Key, float]]:
     """Yield the series key and value of each gauge to record from a snapshot."""
     flows = [sample.labels["flow"] for sample in snapshot.select("vgd_flow_wanted")]
-    for flow in (*flows, ALL_FLOWS) if flows else ():
+    if flows:
+        flows.append(ALL_FLOWS)
+    for flow in flows:
         labels = (("flow", flow),)
         for short, value in flow_levels(snapshot, flow).items():
             yield (FLOW_SERIES[short], labels), value
