@@ -270,8 +270,10 @@ class Access:
 
     def _read(self) -> dict[str, Session]:
         data = self._files.read(self._path)
+        if not isinstance(data, dict):
+            return {}
         sessions = {}
-        for token, fields in data.items() if isinstance(data, dict) else ():
+        for token, fields in data.items():
             if isinstance(fields, dict) and fields.keys() == set(Session.__slots__):
                 sessions[token] = Session(**{**fields, "scope": tuple(fields["scope"])})
             elif isinstance(fields, dict) and fields.keys() >= {"accessToken", *Session.__slots__}:

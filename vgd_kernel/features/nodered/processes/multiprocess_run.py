@@ -88,8 +88,9 @@ class Processes:
         return answer["value"]
 
     def set_debug_wanted(self, is_wanted: bool) -> None:
-        for child in self._run.children.values() if self._run else ():
-            child.link.notify("debug", is_wanted)
+        if self._run:
+            for child in self._run.children.values():
+                child.link.notify("debug", is_wanted)
 
     def describe(self) -> dict[str, Any]:
         """Return the child processes with their tabs, and why tabs stay together."""

@@ -37,7 +37,9 @@ class Vault:
         """An empty ``secret`` selects a generated one; ``encrypted=False`` stores plain text."""
         self._files = files
         self._secret = secret or ""
-        self.kind = "disabled" if not encrypted else "user" if self._secret else "system"
+        self.kind = "disabled"
+        if encrypted:
+            self.kind = "user" if self._secret else "system"
         self._configured = self._secret
         if (project := files.project) is not None:
             if project.secret:

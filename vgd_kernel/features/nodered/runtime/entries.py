@@ -103,6 +103,8 @@ class SharedValues:
 
 
 def _share_ids(wires: Any, texts: dict[str, str]) -> None:
-    for targets in wires if isinstance(wires, list) else ():
+    if not isinstance(wires, list):
+        return
+    for targets in wires:
         if isinstance(targets, list):
             targets[:] = [texts.setdefault(t, t) if t.__class__ is str else t for t in targets]

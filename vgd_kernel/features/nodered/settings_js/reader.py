@@ -125,13 +125,18 @@ class SettingsJs:
 
 def as_list(value: Any) -> list[Any]:
     """Return a setting that takes one value or several as a list."""
-    return value if isinstance(value, list) else [value] if value else []
+    if isinstance(value, list):
+        return value
+    return [value] if value else []
 
 
 def has_code(value: Any) -> bool:
     """Return whether a value is or contains a function."""
-    items = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
-    return value == CODE or any(map(has_code, items))
+    if value == CODE:
+        return True
+    if isinstance(value, dict):
+        return any(map(has_code, value.values()))
+    return isinstance(value, list) and any(map(has_code, value))
 
 
 def read_settings_js(

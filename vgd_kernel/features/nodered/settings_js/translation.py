@@ -56,10 +56,14 @@ def cors_table(options: Any) -> dict[str, Any] | None:
     options = {} if options is True else options
     if not isinstance(options, dict) or cors_needs_nodejs(options):
         return None
-    origins = [
-        "/./" if each is True else f"/{each['$pattern']}/" if isinstance(each, dict) else each
-        for each in as_list(options.get("origin", "*"))
-    ]
+    origins = []
+    for each in as_list(options.get("origin", "*")):
+        if each is True:  # any origin
+            origins.append("/./")
+        elif isinstance(each, dict):
+            origins.append(f"/{each['$pattern']}/")
+        else:
+            origins.append(each)
     rest = {name: options[key] for key, name in _CORS_KEYS.items() if key in options}
     return {"origin": origins, **rest} if origins else None
 
