@@ -116,16 +116,18 @@ class Roster:
         """Return the servers as JSON, using ``own`` because it is newer than etcd's copy."""
         statuses = [own if status.name == own.name else status for status in self.all()]
         present = self.present(now_s)
+
+        def role(name: str) -> str:
+            if name == leader:
+                return "leader"
+            return "follower" if name in present else "away"
+
         return [
             {
                 "name": status.name,
                 "address": status.address,
                 "host": status.address.rpartition(":")[0],
-                "role": "leader"
-                if status.name == leader
-                else "follower"
-                if status.name in present
-                else "away",
+                "role": role(status.name),
                 "is_own": status.name == own.name,
                 "version": status.version,
                 "applied": status.applied,
