@@ -85,7 +85,9 @@ class ModelService:
         Raises:
             VgdError: A version fails to load; the previous ones stay active.
         """
-        for predictor in self._predictors.values() if self._thread.is_alive() else ():
+        if not self._thread.is_alive():
+            return
+        for predictor in self._predictors.values():
             asyncio.run_coroutine_threadsafe(predictor.refresh(), self._loop).result()
 
     def wait(self) -> None:

@@ -93,7 +93,7 @@ def features_of(
         if missing := [name for name in names if name not in row and name not in unused]:
             expected = ", ".join(name for name in names if name not in unused)
             alike = [str(key) for key in row if str(key).lower() in map(str.lower, missing)]
-            advice = f" It has {', '.join(alike)}; correct their case." * bool(alike)
+            advice = f" It has {', '.join(alike)}; correct their case." if alike else ""
             raise DataError(
                 f"The row is missing {', '.join(missing)}; expected {expected}.{advice}"
             )

@@ -126,7 +126,9 @@ class SklearnModel:
         return outputs
 
     def _advice(self, row: Any) -> str:
-        for at in sorted(self._text_columns) if self._columns else ():
+        if not self._columns:
+            return ""
+        for at in sorted(self._text_columns):
             if self._types(row)[at] is not str:
                 return f' It was trained with text in "{self._columns[at]}". Convert that to text.'
         return ""
@@ -136,13 +138,20 @@ def _is_missing(cell: Any) -> bool:
     return isinstance(cell, float) and math.isnan(cell)
 
 
+def _as_list(estimators: Any) -> list[Any]:
+    """Return an attribute that holds no estimator, one or several as a list."""
+    if estimators is None:
+        return []
+    return estimators if isinstance(estimators, list) else [estimators]
+
+
 def _first_steps(estimator: Any) -> list[Any]:
     """Return the nested estimators that get an estimator's input unchanged, or else itself."""
     parts = [step for _, step in getattr(estimator, "steps", ()) if hasattr(step, "fit")][:1]
     if _FORWARDS_INPUT.search(type(estimator).__name__):
         # not getattr: FrozenEstimator would answer for the estimator inside it
         inner = next((vars(estimator)[name] for name in _WRAPPED if name in vars(estimator)), None)
-        parts = inner if isinstance(inner, list) else [] if inner is None else [inner]
+        parts = _as_list(inner)
     return [step for part in parts for step in _first_steps(part)] or [estimator]
 
 
@@ -181,8 +190,7 @@ def _text_columns(estimator: Any, names: list[Any], is_text: bool = True) -> set
         pairs = zip(names, estimator.statistics_, strict=False)
         return {name for name, fill in pairs if isinstance(fill, str) == is_text}
     for attribute in _WRAPPED:
-        inner = getattr(estimator, attribute, None)
-        parts = inner if isinstance(inner, list) else [] if inner is None else [inner]
+        parts = _as_list(getattr(estimator, attribute, None))
         if texts := {name for part in parts for name in _text_columns(part, names, is_text)}:
             return texts
     return set()

@@ -123,8 +123,9 @@ class Predict(NodeWithCredentials):
                 if not (names := _rejected_numbers(data, str(error))):
                     raise
             answer = await predict(msg, await with_numbers(ctx, msg, data, names))
-            for each in names if self.column else ():
-                answer.prediction[each] = data[each]
+            if self.column:
+                for each in names:
+                    answer.prediction[each] = data[each]
             return answer
 
         async def work(msg: Message) -> Message:
