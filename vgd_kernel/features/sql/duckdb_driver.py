@@ -192,30 +192,39 @@ class DuckDriver:
         if kind == "SELECT" or (kind == "MULTI" and statement.is_query):
             text = f"SELECT * FROM ({text}\n) LIMIT {most}"  # noqa: S608 - else all rows are made
             if self._database.output != "rows":
-                relation = self._connection.sql(text, params=values)
-                declared, table = list(map(str, relation.types)), relation.to_arrow_table()
-                for at in (at for at, type in enumerate(relation.types) if type.id == "enum"):
-                    own = table.field(at)
-                    ordered = pyarrow.dictionary(own.type.index_type, own.type.value_type, True)
-                    table = table.set_column(at, own.name, table[at].cast(ordered))
-                declared = ["UUID" if _NESTED_UUID.search(type) else type for type in declared]
-                declared = [_ARROW_MARKERS.get(type, type) for type in declared]
-                return Fetched(table.column_names, table, declared=declared)
+                return self._fetch_arrow(text, values)
         cursor = self._connection.execute(text, values)
         columns, declared = ([str(x[at]) for x in cursor.description or ()] for at in (0, 1))
         rows = cursor.fetchmany(most)
-        spans = [at for at, type in enumerate(declared) if type == "INTERVAL" and kind == "SELECT"]
-        if any(row[at] and abs(row[at].days) >= 28 for at in spans for row in rows):
-            table = self._connection.sql(text, params=values).to_arrow_table()  # it keeps months
-            for at in (at for at in spans if any(x and x.months for x in table[at].to_pylist())):
-                declared[at] = "MONTHS"
-        if kind == "SELECT" and rows and not _HAS_EFFECT.search(text):
-            self._mark_changed_times(text, values, rows, declared)
+        if kind == "SELECT":
+            self._mark_months(text, values, rows, declared)
+            if rows and not _HAS_EFFECT.search(text):
+                self._mark_changed_times(text, values, rows, declared)
         if not statement.may_only_read or kind in _COUNTING:
             if columns in (["Count"], ["Success"]):
                 return Fetched(changed=rows[0][0] if rows and kind in _COUNTING else 0)
             return Fetched(columns, rows, len(rows) if kind in _COUNTING else 0)
         return Fetched(columns, rows, declared=declared)
+
+    def _fetch_arrow(self, text: str, values: list[Any]) -> Fetched:
+        """Run a query, and return its result as an Arrow table in which enums keep their order."""
+        relation = self._connection.sql(text, params=values)
+        declared, table = list(map(str, relation.types)), relation.to_arrow_table()
+        for at in (at for at, type in enumerate(relation.types) if type.id == "enum"):
+            own = table.field(at)
+            ordered = pyarrow.dictionary(own.type.index_type, own.type.value_type, True)
+            table = table.set_column(at, own.name, table[at].cast(ordered))
+        declared = ["UUID" if _NESTED_UUID.search(type) else type for type in declared]
+        declared = [_ARROW_MARKERS.get(type, type) for type in declared]
+        return Fetched(table.column_names, table, declared=declared)
+
+    def _mark_months(self, text: str, values: list[Any], rows: Rows, declared: list[str]) -> None:
+        """Declare the interval columns that have months, which Python receives as days."""
+        spans = [at for at, type in enumerate(declared) if type == "INTERVAL"]
+        if any(row[at] and abs(row[at].days) >= 28 for at in spans for row in rows):
+            table = self._connection.sql(text, params=values).to_arrow_table()  # it keeps months
+            for at in (at for at in spans if any(x and x.months for x in table[at].to_pylist())):
+                declared[at] = "MONTHS"
 
     def _mark_changed_times(self, text: str, values: Any, rows: Rows, declared: list[str]) -> None:
         """Mark columns with nanoseconds or infinite dates, which only DuckDB's text form shows."""
@@ -232,7 +241,9 @@ class DuckDriver:
     def _for_columns(self, statement: Statement, rows: Rows) -> tuple[Statement, Rows]:
         """Convert parameters that DuckDB would alter: ["a"] to [a], or a date to another zone's."""
         keys, converted = list(statement.keys), list(map(list, rows))
-        for row in () if statement.is_query else converted:
+        if statement.is_query:
+            return replace(statement, keys=tuple(keys)), converted
+        for row in converted:
             for at, value in enumerate(row):
                 if isinstance(value, list | tuple | dict) or getattr(value, "tzinfo", None):
                     type = self._targets(statement).get(at)

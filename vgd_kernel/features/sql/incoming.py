@@ -178,7 +178,8 @@ def clock_duration(value: timedelta) -> str:
     """Format a duration in the notation that database servers accept, such as -30:00:00."""
     hours, rest = divmod(abs(value), timedelta(hours=1))
     clock = f"{hours}:{rest.seconds // 60:02}:{rest.seconds % 60:02}.{rest.microseconds:06}"
-    return "-" * (value.days < 0) + clock.removesuffix(".000000")
+    sign = "-" if value.days < 0 else ""
+    return sign + clock.removesuffix(".000000")
 
 
 def as_json(value: Any) -> str:
@@ -286,18 +287,24 @@ def _incoming(name: str, value: Any, dialect: str, is_optional: bool = False) ->
 
 def _widened(own: Mapping[str, str], types: Mapping[str, str], dialect: str) -> Iterable[str]:
     """Yield notices about the columns that a new stored table would give another type."""
-    narrow = r"decimal\d+\(" + "(?!3[89]|[4-7][0-9])" * (dialect != "postgresql")
-    narrow += "|uint|int(8|16|32)|float|extension<arrow.uuid" * (dialect != "duckdb")
+    narrow = r"decimal\d+\("
+    if dialect != "postgresql":
+        narrow += "(?!3[89]|[4-7][0-9])"  # fewer than 38 digits
+    if dialect != "duckdb":
+        narrow += "|uint|int(8|16|32)|float|extension<arrow.uuid"
     if names := [f'"{x}" ({types[x]})' for x in own if re.match(narrow, own[x])]:
-        advice = "use DuckDB and " * (dialect == "sqlite") + "create the table, then append"
+        advice = "create the table, then append"
+        if dialect == "sqlite":
+            advice = f"use DuckDB and {advice}"
         yield f"{WIDER_TYPES}{', '.join(names)}. For exact types, {advice}."
     if names := [f'"{x}" was in {z}' for x in own for z in re.findall(r"tz=(\w+/[^]]+)", own[x])]:
         yield f'{ZONE_NAMES}{", ".join(names)}. After reading, set it with "dates and text".'
 
 
 def _lost_orders(table: Any) -> Iterable[str]:
-    is_frame = hasattr(table, "itertuples")
-    for name, dtype in table.dtypes.items() if is_frame else ():
+    if not hasattr(table, "itertuples"):  # not a pandas DataFrame
+        return
+    for name, dtype in table.dtypes.items():
         if getattr(dtype, "ordered", False) and not dtype.categories.is_monotonic_increasing:
             yield f'Column "{name}" {NO_ORDER}'
 
@@ -329,14 +336,7 @@ def _count_keys(cells: list[Any]) -> int:
 
 
 def _arrays(table: Any, dialect: str) -> dict[str, Any]:
-    import pyarrow
-
-    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
-        is_unscaled,
-        mixes_booleans,
-        offsets_as_text,
-    )
-
+    """Return the columns of a table as Arrow arrays whose types the database can store."""
     if isinstance(table, list):
         names = dict.fromkeys(name for row in table for name in row)
         pairs = [(x, [native_value(scalar(row.get(x)), zone=None) for row in table]) for x in names]
@@ -351,42 +351,63 @@ def _arrays(table: Any, dialect: str) -> dict[str, Any]:
         raise SqlError("Two columns have the same name, apart from case. Rename one of them.")
     arrays = {}
     for name, cells in pairs:
-        try:
-            is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
-            first, type = None if is_arrow else _first_object(cells), None
-            if isinstance(first, datetime | time | list | dict):
-                cells = offsets_as_text(cells) or cells
-            elif first is None and hasattr(table, "attrs") and is_unscaled(table, name):
-                type = pyarrow.decimal128(38, 18)  # as in a Parquet file
-            elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
-                cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
-            array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)
-            is_stored_as_json = array.type.num_fields and dialect != "duckdb"
-            may_mix = first is not None and "double" in str(array.type) and not is_stored_as_json
-            if may_mix and mixes_booleans(cells):
-                raise TypeError("it has booleans among numbers")
-        except (pyarrow.ArrowException, OverflowError, TypeError) as error:
-            raise SqlError(
-                f'Column "{name}" has no single SQL type ({error}). Convert it first, for example '
-                'with "clean table".'
-            ) from None
-        if re.search(r"pandas\.(period|interval)", str(array.type)):  # else March 2026 is 674
-            labels: Any = array.to_pandas() if is_arrow else cells
-            array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
-        if pyarrow.types.is_dictionary(array.type):
-            has_type = array.type.value_type != pyarrow.null()  # pandas has none without labels
-            array = array.cast(array.type.value_type if has_type else pyarrow.string())
-        if pyarrow.types.is_decimal256(array.type) and dialect == "duckdb":
-            if array.type.precision > 38:
-                raise SqlError(f'Column "{name}" exceeds DuckDB\'s 38 digits. Convert it to text.')
-            array = array.cast(pyarrow.decimal128(array.type.precision, array.type.scale))
-        if array.type == pyarrow.float16():  # no database has it
-            array = array.cast(pyarrow.float32())
-        is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"
-        if is_unsigned and any(x and x >= 2**63 for x in array.to_pylist()):  # BIGINT has a sign
-            array = array.cast(pyarrow.decimal128(20, 0))
-        arrays[str(name)] = array
+        array = _to_array(table, name, cells, dialect)
+        arrays[str(name)] = _with_storable_type(name, array, dialect)
     return arrays
+
+
+def _to_array(table: Any, name: Any, cells: Any, dialect: str) -> Any:
+    """Convert a column to an Arrow array; raise `SqlError` if it has no single type."""
+    import pyarrow
+
+    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+        is_unscaled,
+        mixes_booleans,
+        offsets_as_text,
+    )
+
+    try:
+        is_arrow = isinstance(cells, (pyarrow.Array, pyarrow.ChunkedArray))
+        first, type = None if is_arrow else _first_object(cells), None
+        if isinstance(first, datetime | time | list | dict):
+            cells = offsets_as_text(cells) or cells
+        elif first is None and hasattr(table, "attrs") and is_unscaled(table, name):
+            type = pyarrow.decimal128(38, 18)  # as in a Parquet file
+        elif isinstance(first, UUID) and all(isinstance(scalar(x), UUID | None) for x in cells):
+            cells, type = [getattr(x, "bytes", None) for x in cells], pyarrow.uuid()  # Arrow 18
+        array: Any = cells if is_arrow else pyarrow.array(cells, type, from_pandas=True)
+        is_stored_as_json = array.type.num_fields and dialect != "duckdb"
+        may_mix = first is not None and "double" in str(array.type) and not is_stored_as_json
+        if may_mix and mixes_booleans(cells):
+            raise TypeError("it has booleans among numbers")
+    except (pyarrow.ArrowException, OverflowError, TypeError) as error:
+        raise SqlError(
+            f'Column "{name}" has no single SQL type ({error}). Convert it first, for example '
+            'with "clean table".'
+        ) from None
+    if re.search(r"pandas\.(period|interval)", str(array.type)):  # else March 2026 is 674
+        labels: Any = array.to_pandas() if is_arrow else cells
+        array = pyarrow.array(labels.astype(object).astype("string"), pyarrow.string())
+    return array
+
+
+def _with_storable_type(name: Any, array: Any, dialect: str) -> Any:
+    """Cast an array whose type the database lacks to one that holds the same values."""
+    import pyarrow
+
+    if pyarrow.types.is_dictionary(array.type):
+        has_type = array.type.value_type != pyarrow.null()  # pandas has none without labels
+        array = array.cast(array.type.value_type if has_type else pyarrow.string())
+    if pyarrow.types.is_decimal256(array.type) and dialect == "duckdb":
+        if array.type.precision > 38:
+            raise SqlError(f'Column "{name}" exceeds DuckDB\'s 38 digits. Convert it to text.')
+        array = array.cast(pyarrow.decimal128(array.type.precision, array.type.scale))
+    if array.type == pyarrow.float16():  # no database has it
+        array = array.cast(pyarrow.float32())
+    is_unsigned = array.type == pyarrow.uint64() and dialect != "duckdb"
+    if is_unsigned and any(x and x >= 2**63 for x in array.to_pylist()):  # BIGINT has a sign
+        array = array.cast(pyarrow.decimal128(20, 0))
+    return array
 
 
 def _in_microseconds(array: Any) -> Any:
@@ -432,9 +453,10 @@ def _cells(column: str, array: Any, type: str, dialect: str) -> list[Any]:
     is_decimal = type.startswith("DECIMAL")
     if is_decimal and not all(fits_float(x) and abs(x or 0) < 2**63 for x in cells):
         kind = "decimals" if array.type.scale else "integers"
+        rounding = "round it, " if array.type.scale else ""
         raise SqlError(
             f'Column "{column}" has {kind} with more digits than SQLite stores exactly. Convert it '
-            f"to text, {'round it, ' * bool(array.type.scale)}or use DuckDB."
+            f"to text, {rounding}or use DuckDB."
         )
     if type.startswith("TIMESTAMP"):
         return [cell and cell.isoformat() for cell in cells]

@@ -141,8 +141,9 @@ def _columns_of(values: Any) -> dict[str, Any]:
         return {str(x).lower(): values[x] for x in getattr(values, "column_names", values.columns)}
     columns: dict[str, Any] = {}
     for row in values if isinstance(values, list) else [values]:
-        for name, cell in row.items() if isinstance(row, Mapping) else ():
-            columns.setdefault(str(name).lower(), []).append(cell)
+        if isinstance(row, Mapping):
+            for name, cell in row.items():
+                columns.setdefault(str(name).lower(), []).append(cell)
     return columns
 
 

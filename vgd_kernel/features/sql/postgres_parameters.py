@@ -23,7 +23,7 @@ _OPERATORS = ("*", "+", "-")
 def _interval(value: timedelta) -> str:
     """Return days and time with one sign; -1 day +23:59:55 is an hour off at a clock change."""
     days, rest = divmod(abs(value), timedelta(days=1))
-    sign = "-" * (value.days < 0)
+    sign = "-" if value.days < 0 else ""
     return f"{sign}{days} days {sign}{clock_duration(rest)}"
 
 
@@ -98,7 +98,9 @@ def parameters_of(
         is_text = all(isinstance(item, str | None) for item in (value if is_list else [value]))
         # text is also the default in SELECT :numbers, which returns an array
         takes_text = oid in (_TEXT, _VARCHAR) and (is_text or not statement.is_query)
-        cast = f"::text{'[]' * is_list} " if oid == _UNKNOWN and is_text else ""
+        cast = ""
+        if oid == _UNKNOWN and is_text:
+            cast = "::text[] " if is_list else "::text "
         is_term = before.rstrip().endswith(_OPERATORS) or after.lstrip().startswith(_OPERATORS)
         if is_term and type(value) is int and abs(value) <= 2**15:  # 300 * 300 is no smallint
             cast = "::integer "

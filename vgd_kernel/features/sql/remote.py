@@ -276,10 +276,11 @@ class ServerDriver:
         ) as result:
             changed = 0 if statement.may_only_read and result.returns_rows else result.rowcount
             fetched = Fetched(changed=max(changed, 0))
-            for key, value in zip(statement.keys, values, strict=True) if is_mysql else ():
-                if getattr(value, "tzinfo", None):
-                    mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
-                    fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
+            if is_mysql:
+                for key, value in zip(statement.keys, values, strict=True):
+                    if getattr(value, "tzinfo", None):
+                        mark = f":{key}" if isinstance(key, str) else f"? number {key + 1}"
+                        fetched.warnings.add(f"The time zone of {mark} is ignored. {_NO_ZONES}")
             if result.returns_rows:
                 description = result.cursor.description
                 fields = getattr(getattr(result.cursor, "_result", None), "fields", ())  # PyMySQL's
@@ -352,11 +353,13 @@ class ServerDriver:
     def _bind(self, statement: Statement, values: Sequence[Any]) -> tuple[str, dict[str, Any]]:
         """Return a statement's text and parameters for SQLAlchemy."""
         values = [_bound(value, self._database.dialect) for value in values]
-        for at, value in enumerate(values) if self._engine.driver == "psycopg2" else ():
-            if isinstance(value, list):
-                with self._cursor() as cursor:
-                    values[at] = as_json(value) if takes_json(cursor, statement, at) else value
-            values[at] = with_intervals(values[at])
+        if self._engine.driver == "psycopg2":
+            for at, value in enumerate(values):
+                if isinstance(value, list):
+                    with self._cursor() as cursor:
+                        if takes_json(cursor, statement, at):
+                            values[at] = as_json(value)
+                values[at] = with_intervals(values[at])
         bound = [(number, "", value) for number, value in enumerate(values)]
         if values and self._engine.driver == "psycopg":
             bound = list(parameters_of(statement, values, self._described))
@@ -643,10 +646,15 @@ def _type_name(dialect: str, domains: Mapping[str, str], column: Mapping[str, An
     name = f"{type.item_type}[]" if hasattr(type, "item_type") else str(type)
     if hasattr(type, "timezone"):
         digits = getattr(type, "fsp", getattr(type, "precision", None))  # of a second
-        name += ("" if digits is None else f"({digits})") + " WITH TIME ZONE" * bool(type.timezone)
+        if digits is not None:
+            name += f"({digits})"
+        if type.timezone:
+            name += " WITH TIME ZONE"
     if dialect == "mysql":
-        name += " NOT NULL" * (name.startswith("TIMESTAMP") and not column["nullable"])
-        name += " AUTO_INCREMENT" * bool(column.get("autoincrement"))
+        if name.startswith("TIMESTAMP") and not column["nullable"]:
+            name += " NOT NULL"
+        if column.get("autoincrement"):
+            name += " AUTO_INCREMENT"
     return name
 
 
@@ -698,11 +706,12 @@ def declared_type(result: Any, at: int, zone: str) -> str:
     cells = (bytes(result.get_value(row, at) or b"") for row in range(result.ntuples))
     if oid in _INTERVALS and any(b"mon" in cell or b"year" in cell for cell in cells):
         return "MONTHS"
-    for cell in cells if oid in _JSON else ():
-        if _QUOTED_JSON.match(cell):
-            return "JSON STRING"
-        if not all(fits_float(Decimal(x.decode())) for x in _LONG_FRACTION.findall(cell)):
-            return "JSON DECIMAL"
+    if oid in _JSON:
+        for cell in cells:
+            if _QUOTED_JSON.match(cell):
+                return "JSON STRING"
+            if not all(fits_float(Decimal(x.decode())) for x in _LONG_FRACTION.findall(cell)):
+                return "JSON DECIMAL"
     return _type_by_oid(oid, result.fmod(at), zone, is_stored=bool(result.ftable(at)))
 
 
@@ -712,7 +721,7 @@ def _type_by_oid(oid: int, modifier: int, zone: str, *, is_stored: bool) -> str:
 
     if (type := types.get(oid)) is None:  # such as an enum
         return "TEXT"
-    prefix = ARRAY_OF * (oid == type.array_oid)
+    prefix = ARRAY_OF if oid == type.array_oid else ""
     if type.name == "timestamptz":
         return f"{prefix}TIMESTAMPTZ {zone}"
     if type.name != "numeric":

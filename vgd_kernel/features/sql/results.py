@@ -145,7 +145,9 @@ class Fetched:
 
     def _long_decimals(self, dialect: str) -> Iterator[str]:
         """Yield the columns with fractions that a float would round, apart from quotients."""
-        for at, name in enumerate(_distinct(self.columns) if isinstance(self.rows, list) else ()):
+        if not isinstance(self.rows, list):
+            return
+        for at, name in enumerate(_distinct(self.columns)):
             may_be_quotient = dialect == "postgresql" and not re.search(
                 r"DECIMAL|\(", "".join(self.declared[at : at + 1])
             )
@@ -171,7 +173,8 @@ class Fetched:
             own = (fetched or "".join(self.declared[at : at + 1])).lower()
             has_places = re.match(r"(decimal|numeric).*, ?[1-9]", own)  # unlike sums of integers
             sources = [kind for column, kind in database.source_types if column == name]
-            sources = sources or [own] * bool(has_places)
+            if not sources and has_places:
+                sources = [own]
             if not sources or any(map(_UNCOMPARED.match, sources)) or name in warned:
                 continue
             column = shaped[at if database.output == "arrow" else name]
@@ -210,8 +213,9 @@ class Fetched:
         else:
             cells = self._columns_of(rows, database)
             shaped = frame_of(columns, cells, plain, exact_decimals=database.exact_decimals)
-            for name in shaped.select_dtypes("datetimetz") if database.zone else ():
-                shaped[name] = shaped[name].dt.tz_convert(database.zone)
+            if database.zone:
+                for name in shaped.select_dtypes("datetimetz"):
+                    shaped[name] = shaped[name].dt.tz_convert(database.zone)
         losses = list(self._losses(shaped, database))
         other_types = dict(self._other_types(shaped, database))
         notes, warned = sorted(self.notes), {*dict(losses), *other_types}
@@ -317,10 +321,12 @@ def _unstable_types(
     for name, kind in zip(frame, declared, strict=False):
         if items := _PLAIN_ITEMS.get(kind):
             yield name, f"lists of {items}. {_USE_ARROW}"
-    for at, (name, column) in enumerate(frame.items() if database.exact_decimals else ()):
-        if "DECIMAL" in declared[at : at + 1] and not column.count():
-            yield name, _NO_SCALE
-    for name, column in frame.items() if not database.exact_decimals else ():
+    if database.exact_decimals:
+        for at, (name, column) in enumerate(frame.items()):
+            if "DECIMAL" in declared[at : at + 1] and not column.count():
+                yield name, _NO_SCALE
+        return
+    for name, column in frame.items():
         cells = column if column.dtype == object else ()
         first = next((cell for cell in cells if cell is not None), None)
         if type(first) is Decimal:
@@ -513,7 +519,9 @@ def frame_of(
         if isinstance(column, list):
             series[name] = _series(column, plain, exact_decimals)
         elif types.is_decimal(column.type) and column.null_count == len(column):
-            dtype = "Int64" if not column.type.scale else object if exact_decimals else float
+            dtype: Any = "Int64"
+            if column.type.scale:
+                dtype = object if exact_decimals else float
             series[name] = pd.Series([None] * len(column), dtype=dtype)
         elif types.is_decimal(column.type):
             cells = column.to_pylist()  # DuckDB divides in floats, so all digits are data
@@ -542,8 +550,6 @@ def frame_of(
 def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool) -> Any:
     import pandas as pd
 
-    from vgd_kernel.features.tables.nodes._helpers.times import zone_of
-
     present = [cell for cell in cells if cell is not None]
     kinds, has_nulls = set(map(type, present)), len(present) < len(cells)
     dtype: Any = None
@@ -551,28 +557,51 @@ def _series(cells: list[Any], plain: Callable[[Any], Any], exact_decimals: bool)
         are_decimals = (type(item) is Decimal and not item.is_infinite() for item in _items(cells))
         cells = cells if exact_decimals and all(are_decimals) else list(map(plain, cells))
     elif kinds == {Decimal}:
-        is_whole = all(cell.as_tuple().exponent == 0 for cell in present)  # as sums of integers are
-        if is_whole and (not exact_decimals or -(2**63) <= min(present) <= max(present) < 2**63):
-            return _series(list(map(plain, cells)), plain, exact_decimals)
-        # a quotient has more digits than a float, but they are not data
-        if not exact_decimals and all(
-            fits_float(cell) or cell.as_tuple().exponent <= -_QUOTIENT_SCALE for cell in present
-        ):
-            dtype = float
+        return _decimal_series(cells, present, plain, exact_decimals)
     elif kinds == {int}:
         is_int64 = min(present) >= -(2**63) and max(present) < 2**63
-        dtype = object if not is_int64 else "Int64" if has_nulls else "int64"
+        dtype = object
+        if is_int64:
+            dtype = "Int64" if has_nulls else "int64"
     elif kinds == {bool} and has_nulls:
         dtype = "boolean"
     elif kinds == {int, float} and any(float(cell) != cell for cell in present):
         dtype = object
     elif kinds == {datetime}:
-        zones = {cell.tzinfo for cell in present}
-        if len(zones) > 1 and None not in zones:
-            moments = [cell.astimezone(UTC) for cell in present]
-            clocks = pd.Series([cell.replace(tzinfo=None) for cell in present], dtype="M8[us]")
-            zone = zone_of(pd.Series(moments, dtype="datetime64[us, UTC]"), clocks) or UTC
-            cells, zones = [cell and cell.astimezone(zone) for cell in cells], {zone}
-        if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
-            dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
+        return _datetime_series(cells, present)
+    return pd.Series(cells, dtype=dtype)
+
+
+def _decimal_series(
+    cells: list[Any], present: list[Any], plain: Callable[[Any], Any], exact_decimals: bool
+) -> Any:
+    """Return decimals as integers or floats where that loses nothing; ``present`` has no NULLs."""
+    import pandas as pd
+
+    is_whole = all(cell.as_tuple().exponent == 0 for cell in present)  # as sums of integers are
+    if is_whole and (not exact_decimals or -(2**63) <= min(present) <= max(present) < 2**63):
+        return _series(list(map(plain, cells)), plain, exact_decimals)
+    # a quotient has more digits than a float, but they are not data
+    if not exact_decimals and all(
+        fits_float(cell) or cell.as_tuple().exponent <= -_QUOTIENT_SCALE for cell in present
+    ):
+        return pd.Series(cells, dtype=float)
+    return pd.Series(cells)
+
+
+def _datetime_series(cells: list[Any], present: list[Any]) -> Any:
+    """Return timestamps in one time zone, unless only some have one; ``present`` has no NULLs."""
+    import pandas as pd
+
+    from vgd_kernel.features.tables.nodes._helpers.times import zone_of
+
+    dtype: Any = None
+    zones = {cell.tzinfo for cell in present}
+    if len(zones) > 1 and None not in zones:
+        moments = [cell.astimezone(UTC) for cell in present]
+        clocks = pd.Series([cell.replace(tzinfo=None) for cell in present], dtype="M8[us]")
+        zone = zone_of(pd.Series(moments, dtype="datetime64[us, UTC]"), clocks) or UTC
+        cells, zones = [cell and cell.astimezone(zone) for cell in cells], {zone}
+    if len(zones) == 1:  # pandas 2 infers nanoseconds, which end in 2262
+        dtype = pd.DatetimeTZDtype("us", zone) if (zone := zones.pop()) else "datetime64[us]"
     return pd.Series(cells, dtype=dtype)

@@ -218,9 +218,10 @@ class Session:
             raise read_only_error(self.database, "INSERT")
         if not script.statements:
             raise SqlError("The SQL is empty. Enter a statement in the form.")
-        for statement in script.statements if self.database.read_only else ():
-            if not statement.may_only_read:
-                raise read_only_error(self.database, statement.verb.upper()[:40])
+        if self.database.read_only:
+            for statement in script.statements:
+                if not statement.may_only_read:
+                    raise read_only_error(self.database, statement.verb.upper()[:40])
 
     def _guarded(self, work: Callable[[], ResultT]) -> ResultT | None:
         self.deadline_s = time.monotonic() + self.database.timeout_s
@@ -384,9 +385,10 @@ class Session:
         loaded = [table.name for table in message.tables if self._load_table(table)]
         with in_zone:
             fetched = self._for_rows(script, message.rows)
-        for table in message.tables if not SETS_ZONE.search(self.database.setup) else ():
-            if hasattr(table.data, "schema") and hasattr(fetched.rows, "schema"):
-                fetched.restore_nested_zones(table.data.schema)
+        if not SETS_ZONE.search(self.database.setup):
+            for table in message.tables:
+                if hasattr(table.data, "schema") and hasattr(fetched.rows, "schema"):
+                    fetched.restore_nested_zones(table.data.schema)
         last = script.statements[-1]
         for table in message.tables:
             fetched.warnings.update(self._nested_losses(table, script, fetched))
@@ -450,9 +452,11 @@ class Session:
         notes = set(table.notes if is_new else ())
         warnings: list[str] = []
         if self.database.engine != "server" and name != table.name:  # servers fold names anyway
-            warnings += [_OTHER_CASE.format(name, table.name)] * (if_exists == "replace")
+            if if_exists == "replace":
+                warnings.append(_OTHER_CASE.format(name, table.name))
             name = table.name
-        suffix = "_vgd_new" * (dialect == "mysql" and if_exists == "replace")  # its DROP commits
+        # MySQL's DROP commits, so a replacement is filled under another name first
+        suffix = "_vgd_new" if dialect == "mysql" and if_exists == "replace" else ""
         target, filled = (
             ".".join(quoted(part, dialect) for part in x.split(".")) for x in (name, name + suffix)
         )

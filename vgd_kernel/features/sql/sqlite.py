@@ -169,7 +169,7 @@ class SqliteDriver:
         finally:
             cursor.close(force=True)
         has_changed = connection.total_changes() != before and statement.verb != "create"
-        changed = connection.changes() * has_changed
+        changed = connection.changes() if has_changed else 0
         names = [name.replace(ALIAS, "distance") for name, _ in described]
         types = [type or "" for _, type in described]
         return Fetched(names, rows, changed, declared=types, warnings=set(warnings))
@@ -246,7 +246,9 @@ class SqliteDriver:
         """Raise `SqlError` if dropping a table would delete or change the rows of another."""
         execute = self._connection.execute
         is_enforced = execute("PRAGMA foreign_keys").get
-        for row in execute(_REFERRERS, [name]).fetchall() if is_enforced else ():
+        if not is_enforced:
+            return
+        for row in execute(_REFERRERS, [name]).fetchall():
             table, key = map(str, row)
             query = f"SELECT 1 FROM {quoted(table)} WHERE {quoted(key)} NOT NULL LIMIT 1"  # noqa: S608 - quoted
             if execute(query).fetchall():
@@ -256,7 +258,10 @@ class SqliteDriver:
                 )
 
     def load(self, table: Incoming) -> None:
-        columns = {k: x + COLLATE * (x[:4] in ("DATE", "TIME")) for k, x in table.columns.items()}
+        columns = dict(table.columns)
+        for name, type in table.columns.items():
+            if type.startswith(("DATE", "TIME")):
+                columns[name] += COLLATE
         with self._unsealed():
             self.write(
                 f"temp.{quoted(table.name)}", table._replace(columns=columns), "CREATE TABLE"

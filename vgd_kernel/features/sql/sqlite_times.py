@@ -65,7 +65,7 @@ def compare_times(first: str, second: str) -> int:
     try:
         keys = [datetime.fromisoformat(first), datetime.fromisoformat(second)]
     except ValueError:  # such as a month, or a time of day
-        first, second = ("0" * (text[1:2] == ":") + text for text in (first, second))
+        first, second = (f"0{text}" if text[1:2] == ":" else text for text in (first, second))
         start = _MIDNIGHT[11:] if first[2:3] == ":" else _MIDNIGHT
         keys = [text.replace(" ", "T") + start[len(text) :] for text in (first, second)]
     else:
@@ -93,15 +93,24 @@ def columns_in(sql: str, connection: Any) -> list[Column]:
             is_compared = name.lower() in words and type in ("", "TEXT") and _COMPARES.search(sql)
             if is_declared or is_compared or type == "NUM":  # NUM is a copy's DATE
                 cell = stored_time(connection, f"{quoted(schema)}.{quoted(table)}", quoted(name))
-                time = cell if spelling(cell) else "" if is_declared and cell is None else None
+                if spelling(cell):
+                    time = cell
+                elif is_declared and cell is None:  # a time column without values yet
+                    time = ""
+                else:
+                    time = None
             columns.append(Column(schema, table, name, type, bool(hidden), time))
     return columns
 
 
 def _target(words: Sequence[str], verb: int) -> int:
     """Return the position of the table after ``INTO`` or ``UPDATE``."""
-    at = verb + 1 + 2 * ("or" in words[verb + 1 : verb + 2])
-    return at + 2 * ("." in words[at + 1 : at + 2])
+    at = verb + 1
+    if "or" in words[at : at + 1]:  # as in UPDATE OR IGNORE
+        at += 2
+    if "." in words[at + 1 : at + 2]:  # the schema comes first
+        at += 2
+    return at
 
 
 def _text(value: str) -> str:
@@ -175,17 +184,19 @@ class Rewriter:
         if len(shapes) > 1 or "" in times:
             self.names |= names
             self._wrap(at, "(", end - 1, COLLATE)
-            for a, b in (match.group(1, 3), match.group(3, 1)):
-                spelled = ", ".join(f"{SPELLED}({b}, '{time}')" for time in sorted(times))
-                is_known = all(shape.startswith(DAY) for shape in shapes)
-                self._wrap(at, "", end - 1, f" AND {a} IN ({b}, {spelled})" * is_known)
+            if all(shape.startswith(DAY) for shape in shapes):
+                for a, b in (match.group(1, 3), match.group(3, 1)):
+                    spelled = ", ".join(f"{SPELLED}({b}, '{time}')" for time in sorted(times))
+                    self._wrap(at, "", end - 1, f" AND {a} IN ({b}, {spelled})")
             self._wrap(at, "", end - 1, ")")
         return range(at, end)
 
     def _order(self) -> None:
         """Collate local times where they are ordered; as text, a repeated hour is out of order."""
         names = {x.name.lower() for x in self._times}
-        for at, word in enumerate(self._words if names else ()):
+        if not names:
+            return
+        for at, word in enumerate(self._words):
             is_column = unquoted(word) in names and self._words[at + 1] not in ("(", ".", "collate")
             is_ordered = is_column and _ORDERED.search(" ".join([*self._words[:at], ""]))
             columns = (x for x in self._times if x.name.lower() == unquoted(word))
@@ -202,31 +213,43 @@ class Rewriter:
         """Add the collation to values and columns that are compared with another time format."""
         words, remaining = self._words, iter(values)
         names, targets = {x.name.lower() for x in self._times}, dict(self._assignments())
-        joined = {at for first in range(len(words) if names else 0) for at in self._join(first)}
-        for at, word in enumerate(words if names else ()):
+        if not names:
+            return
+        joined = {at for first in range(len(words)) for at in self._join(first)}
+        for at, word in enumerate(words):
             before = " ".join(words[max(at - 14, 0) : at])
             after = " ".join(words[at + 1 : at + 14])
             item = _SUBQUERY.match(after) if self._differ and at not in targets else None
-            if item and unquoted(item[1]) in names:
-                self._wrap(0, "", at, COLLATE * (word not in ("<", ">", "!", "not")))
+            if item and unquoted(item[1]) in names and word not in ("<", ">", "!", "not"):
+                self._wrap(0, "", at, COLLATE)
             if word == "?" or word.startswith("'"):
                 own = spelling(next(remaining, None) if word == "?" else word[1:-1].upper())
-                is_start = own == DAY and re.search(r"(> =|<|\bbetween)$", before)  # sorts first
-                if own and not is_start and (own == "?" or self._spellings != {own}):
-                    if member := re.search(r"(not )?\bin \(( ('[^']*'|\?) ,)*$", before):
-                        operand = at - 1 - len(words_of(member[0], "sqlite"))  # decides for IN
-                        self._wrap(0, "", operand, COLLATE)
-                    elif words[at - 1] != "as":
-                        self._wrap(0, "", at, COLLATE)
+                self._collate_value(at, own, before)
             elif self._differ and unquoted(word) in names and at not in {*targets, *joined}:
-                plain = re.match(rf"(\) )*{_OPERATOR} (= |> |\( )?(['?]|null\b)", after)
-                left = re.match(rf"((, [^()]*)?\) )*{_OPERATOR} ", after)
-                right = re.search(r"(?:[<>=]|between) (\w+ \( )*(\S+ \. )?$", f"{before} ")
-                is_range = re.match(r"(not )?between ", after) and "(" in after
-                is_used = is_range or (not plain and (left or right))
-                if is_used and words[at + 1] != "(" and self._differs(before, word, after):
-                    self._wrap(0, "", at, COLLATE)
-                    self.names.add(unquoted(word))
+                self._collate_column(at, before, after)
+
+    def _collate_value(self, at: int, own: str, before: str) -> None:
+        """Add the collation to a literal or parameter whose format, ``own``, may differ."""
+        words = self._words
+        is_start = own == DAY and re.search(r"(> =|<|\bbetween)$", before)  # sorts first
+        if own and not is_start and (own == "?" or self._spellings != {own}):
+            if member := re.search(r"(not )?\bin \(( ('[^']*'|\?) ,)*$", before):
+                operand = at - 1 - len(words_of(member[0], "sqlite"))  # decides for IN
+                self._wrap(0, "", operand, COLLATE)
+            elif words[at - 1] != "as":
+                self._wrap(0, "", at, COLLATE)
+
+    def _collate_column(self, at: int, before: str, after: str) -> None:
+        """Add the collation to a column that is compared with an expression in another format."""
+        words, word = self._words, self._words[at]
+        plain = re.match(rf"(\) )*{_OPERATOR} (= |> |\( )?(['?]|null\b)", after)
+        left = re.match(rf"((, [^()]*)?\) )*{_OPERATOR} ", after)
+        right = re.search(r"(?:[<>=]|between) (\w+ \( )*(\S+ \. )?$", f"{before} ")
+        is_range = re.match(r"(not )?between ", after) and "(" in after
+        is_used = is_range or (not plain and (left or right))
+        if is_used and words[at + 1] != "(" and self._differs(before, word, after):
+            self._wrap(0, "", at, COLLATE)
+            self.names.add(unquoted(word))
 
     def _differs(self, before: str, word: str, after: str) -> bool:
         """Return False if the operands of the condition around a column have one spelling."""
@@ -260,8 +283,12 @@ class Rewriter:
         # SQLite builds no index for an outer join on a column that has one
         shadows, kind = [], "MATERIALIZED" if "left" in self._words else "NOT MATERIALIZED"
         for schema, table in sorted(tables):
-            names = ((quoted(x.name), x in self._times) for x in self._columns if x.table == table)
-            items = ", ".join(f"{name}{COLLATE * is_time} AS {name}" for name, is_time in names)
+            collations = (
+                (quoted(x.name), COLLATE if x in self._times else "")
+                for x in self._columns
+                if x.table == table
+            )
+            items = ", ".join(f"{name}{collation} AS {name}" for name, collation in collations)
             source = f"SELECT {items} FROM {quoted(schema)}.{quoted(table)}"  # noqa: S608 - quoted
             shadows.append(f"{quoted(table)} AS {kind} ({source})")
         self.names |= {x.name for x in self._times}
@@ -277,7 +304,7 @@ class Rewriter:
         at = _target(words, verb)
         own = [x for x in self._columns if x.table.lower() == unquoted(words[at])]
         empty = DAY if "?" in words or "from" in words else ""  # a literal can start any spelling
-        times = {x.name.lower(): x.time or empty * (x.type == "DATE") for x in own}
+        times = {x.name.lower(): x.time or (empty if x.type == "DATE" else "") for x in own}
         times |= {x.name.lower(): "" for x in own if x.time is None or x.type in ("", "TEXT")}
         times = {name: time and _text(time) for name, time in times.items()}
         for first, end in self._assignments():

@@ -261,7 +261,9 @@ def _json_writer(ctx: Context) -> str:
 
 def _local_times(rows: Any, writer: str) -> Iterator[str]:
     """Yield a warning for each timestamp column that JSON takes as local time, as Node-RED does."""
-    for name in rows[0] if writer and isinstance(rows, list) and rows else ():
+    if not writer or not isinstance(rows, list) or not rows:
+        return
+    for name in rows[0]:
         first = next((row[name] for row in rows if row[name] is not None), None)
         if isinstance(first, datetime) and first.tzinfo is None:
             yield _LOCAL_TIME.format(name=name, type=writer)

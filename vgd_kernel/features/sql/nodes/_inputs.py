@@ -229,7 +229,9 @@ async def _warn_of_untyped(
     table, stored = database.table, set[str]()
     if empty and database.if_exists == "append":
         stored = {each["name"].lower() for each in await connection.tables()}
-    for name in empty if stored.isdisjoint((table.lower(), table.lower().split(".")[-1])) else ():
+    if not stored.isdisjoint((table.lower(), table.lower().split(".")[-1])):
+        return  # the table exists, so its columns have types
+    for name in empty:
         is_text = isinstance(rows, list) or rows[name].dtype.kind == "O"
         effect = "TEXT, and later numbers in it sort as text" if is_text else "numbers, not text"
         ctx.log(
