@@ -152,9 +152,11 @@ class Upgrade(BaseModel):
             return self.waves.reason or (self.waves.obstacle if self.may_proceed else "")
         clauses = [self.waves.reason]
         if offline := self.named("offline"):
-            advice = ". Run the upgrade again when they are online" * (self.state == "partial")
+            advice = ""
             if self.awaited() == offline:
                 advice = ". They are upgraded when they return"
+            elif self.state == "partial":
+                advice = ". Run the upgrade again when they are online"
             clauses.append(f"offline devices were left out: {listed(offline)}{advice}")
         return "; ".join(filter(None, clauses))
 
