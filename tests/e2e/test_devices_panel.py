@@ -2,7 +2,7 @@
 
 import pytest
 from axe import prepare, violations
-from lab_driver import open_lab, picture, set_theme
+from lab_driver import choose, open_lab, picture, set_theme
 from playwright.sync_api import expect
 from processes import VGD, Processes
 from waiting import wait_until
@@ -36,7 +36,7 @@ def test_a_device_is_found_labeled_restarted_and_removed(plain_lab, page, tmp_pa
         page.route("**/vgd/api/devices?*", lambda route: add_fleet(route, model))
         open_lab(page, plain_lab)
         prepare(page)
-        page.locator(".jp-LauncherCard", has_text="Devices").click()
+        choose(page, "View", "Devices")
         panel = page.get_by_test_id("devices")
         rows, gate = panel.locator("tbody tr"), panel.get_by_test_id("device-gate")
 

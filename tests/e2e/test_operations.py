@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 from axe import prepare, violations
-from lab_driver import Lab, make_lab, open_lab
+from lab_driver import Lab, choose, make_lab, open_lab
 from playwright.sync_api import Page, expect
 from waiting import wait_until
 
@@ -50,7 +50,7 @@ def test_the_person_sees_what_happened_why_and_what_was_done(watchful_lab: Lab, 
         client.deploy("shop", shop(GOOD))
         open_lab(page, watchful_lab)
         prepare(page)
-        page.locator(".jp-LauncherCard", has_text="Operations").click()
+        choose(page, "View", "Operations")
         panel = page.get_by_test_id("operations")
         row = panel.get_by_test_id("flow-shop")
 

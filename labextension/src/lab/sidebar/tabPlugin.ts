@@ -1,4 +1,4 @@
-/** Creates a plugin that shows a panel as a main-area tab, with a command and a launcher card. */
+/** Creates a plugin that shows a panel as a main-area tab, with a command that opens it. */
 
 import {
   ILayoutRestorer,
@@ -6,7 +6,6 @@ import {
   type JupyterFrontEndPlugin
 } from '@jupyterlab/application';
 import { ICommandPalette, MainAreaWidget, WidgetTracker } from '@jupyterlab/apputils';
-import { ILauncher } from '@jupyterlab/launcher';
 import { Api } from '../api.js';
 import { CATEGORY, NO_ARGUMENTS } from '../commands.js';
 import { SidePanel, type PanelOptions } from './SidePanel.js';
@@ -16,23 +15,21 @@ interface TabOptions extends Pick<PanelOptions, 'icon' | 'caption'> {
   readonly name: string;
   readonly label: string;
   readonly description: string;
-  readonly rank: number;
   /** Called once; the result is called whenever the tab is opened. */
   readonly prepare: (api: Api) => () => Pick<PanelOptions, 'store' | 'view'>;
 }
 
 export function tabPlugin(options: TabOptions): JupyterFrontEndPlugin<void> {
-  const { name, label, description, caption, icon, rank } = options;
+  const { name, label, description, caption, icon } = options;
   const [id, command] = [`vgd-${name}`, `vgd:show-${name}`];
   return {
     id: `@visualgriddev/labextension:${name}`,
     description,
     autoStart: true,
-    optional: [ICommandPalette, ILauncher, ILayoutRestorer],
+    optional: [ICommandPalette, ILayoutRestorer],
     activate: (
       app: JupyterFrontEnd,
       palette: ICommandPalette | null,
-      launcher: ILauncher | null,
       restorer: ILayoutRestorer | null
     ) => {
       const create = options.prepare(new Api(app.serviceManager.serverSettings));
@@ -61,7 +58,6 @@ export function tabPlugin(options: TabOptions): JupyterFrontEndPlugin<void> {
         }
       });
       palette?.addItem({ command, category: CATEGORY, args: { isPalette: true } });
-      launcher?.add({ command, category: 'Other', rank });
       void restorer?.restore(tracker, { command, name: () => name });
     }
   };

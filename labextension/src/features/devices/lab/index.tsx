@@ -19,7 +19,6 @@ const devicesPlugin = tabPlugin({
   caption: 'VisualGridDev: online and offline devices',
   description: 'Lists devices, changes their labels, shows their logs, and restarts them.',
   icon,
-  rank: 1.5,
   prepare: api => () => {
     const store = new DeviceStore(api);
     return { store, view: () => <DevicesView store={store} /> };

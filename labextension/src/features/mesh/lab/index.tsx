@@ -6,7 +6,6 @@ import {
   type JupyterFrontEndPlugin
 } from '@jupyterlab/application';
 import { ICommandPalette, WidgetTracker } from '@jupyterlab/apputils';
-import { ILauncher } from '@jupyterlab/launcher';
 import { LabIcon } from '@jupyterlab/ui-components';
 import { Api } from '../../../lab/api.js';
 import { CATEGORY, NO_ARGUMENTS } from '../../../lab/commands.js';
@@ -31,11 +30,10 @@ const meshPlugin: JupyterFrontEndPlugin<void> = {
   id: '@visualgriddev/labextension:mesh',
   description: 'Shows machines, their links, and their flows, live and for the last 24 hours.',
   autoStart: true,
-  optional: [ICommandPalette, ILauncher, ILayoutRestorer],
+  optional: [ICommandPalette, ILayoutRestorer],
   activate: (
     app: JupyterFrontEnd,
     palette: ICommandPalette | null,
-    launcher: ILauncher | null,
     restorer: ILayoutRestorer | null
   ) => {
     const tracker = new WidgetTracker<MeshPanel>({ namespace: 'vgd-mesh' });
@@ -55,7 +53,6 @@ const meshPlugin: JupyterFrontEndPlugin<void> = {
       }
     });
     palette?.addItem({ command: SHOW_MESH, category: CATEGORY, args: { isPalette: true } });
-    launcher?.add({ command: SHOW_MESH, category: 'Other', rank: 1 });
     void restorer?.restore(tracker, { command: SHOW_MESH, name: () => 'mesh' });
   }
 };

@@ -22,7 +22,6 @@ const operationsPlugin = tabPlugin({
   caption: 'VisualGridDev: monitor deployed flows',
   description: 'Shows the health, events, and remedies of deployed flows.',
   icon,
-  rank: 0.5,
   prepare: api => {
     const loadPlotly = plotlyLoader(() => api.file(['plotly.js']));
     return () => {
