@@ -52,7 +52,7 @@ def message_name(id: str, entries: Mapping[str, Entry], registry: Registry) -> s
     return _OUTPUTS.get(builtin_type(cls), default).format(subject)
 
 
-def _subject(entry: Entry) -> str:
+def _subject(entry: Mapping[str, object]) -> str:
     """Return a node's name, or else the last word of its topic."""
     words = re.findall(r"[^\W\d_]\w*", str(entry.get("topic") or ""))
     return str(entry.get("name") or "".join(words[-1:]))
