@@ -601,7 +601,9 @@ def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):
     )
     book = notebook(HEAD + source)
     book.draw(lambda c: c.set("a", y=500))
-    assert body(book) == source.replace("tables()", 'tables(order=["b", "a"])')
+    assert body(book) == source.replace(
+        "(a, b).append_tables()", '(b, a).append_tables(order=["b", "a"])'
+    )
     with book.fresh().run() as run:
         run.send("a")
         run.send("b")
@@ -611,6 +613,20 @@ def test_the_order_of_inputs_is_written_when_a_move_changes_it(notebook):
     assert book.draw(lambda c: c.set("append-tables", x=900)).endswith('order=["b", "a"])')
     book.draw(lambda c: c.set("a", y=500), lambda c: c.set("a", y=0))
     assert body(book) == source
+
+
+def test_a_new_input_is_gathered_in_the_order_in_which_it_is_read(notebook):
+    source = 'table = flow.read_table("a.csv", name="table")\nchart = table.plot()\n'
+    book = notebook(f"{HEAD}{source}chart.report()")
+    book.draw(lambda c: c.wire("table", "report"))
+    assert body(book) == f"{source}flow.gather(table, chart).report()"
+    assert in_input_order(["plot", "table"], book.fresh().by_id()) == ["table", "plot"]
+
+
+def test_a_typed_gather_stays_while_its_inputs_do(notebook):
+    source = 'table = flow.read_table("a.csv")\nflow.gather(table.plot(), table).report()'
+    book = notebook(HEAD + source)
+    assert "gather(table.plot(), table)" in book.draw(lambda c: c.set("report", title="Sales"))
 
 
 def test_a_written_order_is_no_problem_and_survives_a_node_that_is_typed_above(notebook):

@@ -10,6 +10,7 @@ from itertools import combinations
 from typing import Any
 
 from vgd_kernel.model.builder.symbols import literal
+from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.argument_values import Values
 from vgd_kernel.notebook.cells.arguments import Arguments, value_of
@@ -275,6 +276,41 @@ def _drop_wiring(editor: Editor, wire: Wire, *, removed: bool) -> bool:
     if not (step and step.code and step.call.method in ("connect", "wire", "unwire", ">>")):
         return False
     return drop_call(editor, step, may_cause=WIRES) and not (removed and editor.pending(*WIRES))
+
+
+# The order of a node's inputs
+
+
+def sort_gathered(editor: Editor, id: str) -> None:
+    """Make ``flow.gather(…)`` list a node's inputs as it reads them, if the edit changed them."""
+    replay, step = editor.replay, editor.replay.makers[id]
+    if not isinstance(step.code, ast.Call) or step.node != id:
+        return
+    items = gathered_items(replay, receiver_of(step.code))
+    senders = {item: output[0] for item in items if (output := replay.output(item))}
+    if len(items) < 2 or len(senders) < len(items):
+        return
+    inputs = _inputs(replay, id)
+    if inputs == _inputs(editor.original, id) or not set(senders.values()) <= set(inputs):
+        return
+    ordered = sorted(items, key=lambda item: inputs.index(senders[item]))
+    text = step.statement.text
+    # Calls must keep their sequence, because it decides the IDs and positions of their nodes.
+    calls = [item for item in items if text.marks_in(item)]
+    if ordered == items or calls != [item for item in ordered if item in calls]:
+        return
+    edits = [text.replacing(old, text.code(new)) for old, new in zip(items, ordered, strict=True)]
+    editor.in_order(
+        partial(editor.edit, step.statement, edits), lambda: _inputs(editor.replay, id) == inputs
+    )
+
+
+def _inputs(replay: Replay, id: str) -> list[str]:
+    """Return the senders of a node in the order in which it reads them."""
+    senders = dict.fromkeys(source for source, _, target in live_wires(replay) if target == id)
+    if len(senders) < 2:
+        return list(senders)
+    return in_input_order(senders, replay.placed, replay.to_live(replay.entries[id]).get("order"))
 
 
 # The order of an output's wires

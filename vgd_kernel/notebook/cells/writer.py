@@ -96,6 +96,9 @@ def finish(editor: Editor) -> Draft:
                 editor.fix_id(sender, f"to {editor.label(each.id)}")
     write_fields(editor, may_append=True)
     wires.order_wires(editor)
+    for id, entry in editor.target.items():
+        if id in editor.replay.makers and orders_inputs(editor.draft.registry, entry):
+            wires.sort_gathered(editor, id)
     for each in editor.todo:
         step = editor.replay.makers.get(each.id)
         raise EditRefused(
