@@ -1,10 +1,11 @@
-/** The fields of *plot*. A new chart of a summary table starts with its first label column as X. */
+/** The fields of *plot*. A new chart of a summary table starts with its label and its aggregations. */
 
 import { useContext, useEffect, type JSX } from 'react';
 import { useEditor } from '../../../canvas/context.js';
 import { useForm } from '../../../canvas/form/form.js';
 import { untouchedNodes } from '../../../canvas/form/untouched.js';
 import type { FormAdapterProps } from '../../../canvas/slots.js';
+import { aggregatedBeforeJoin } from '../model/aggregatedColumns.js';
 import { tableOf, type Table } from '../model/tables.js';
 import { PreviewContext } from './usePreview.js';
 
@@ -12,15 +13,27 @@ import { PreviewContext } from './usePreview.js';
 const MAX_BARS = 100;
 
 export function PlotInput({ Body, ...props }: FormAdapterProps): JSX.Element {
-  const { store } = useEditor();
+  const { store, palette } = useEditor();
   const { entry } = useForm();
   const table = tableOf(useContext(PreviewContext), '');
   const xColumn = table && rowLabel(table);
+  const aggregated = aggregatedBeforeJoin(entry.id, store.getSnapshot().byId, palette);
+  const yColumns = table && valueColumns(table, aggregated);
   const { onChange } = props;
   useEffect(() => {
-    if (xColumn && untouchedNodes(store).has(entry.id)) onChange({ xColumn });
-  }, [xColumn, store, entry.id, onChange]);
+    if (!untouchedNodes(store).has(entry.id)) return;
+    if (xColumn) onChange({ xColumn });
+    if (yColumns) onChange({ yColumns });
+  }, [xColumn, yColumns, store, entry.id, onChange]);
   return <Body {...props} />;
+}
+
+/** The node draws all numeric columns, including those that a join has only looked up. */
+function valueColumns({ columns }: Table, aggregated: readonly string[]): string | undefined {
+  const numeric = columns.filter(({ type }) => type === 'number').map(({ name }) => name);
+  const chosen = numeric.filter(name => aggregated.includes(name));
+  const hasComma = chosen.some(name => name.includes(',')); // it separates the field's names
+  return chosen.length === numeric.length || hasComma ? undefined : chosen.join(', ');
 }
 
 /** The node finds a table's only label column. With several, as after a join, it numbers the rows. */
