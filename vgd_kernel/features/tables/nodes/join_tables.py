@@ -48,7 +48,9 @@ if TYPE_CHECKING:
     import pandas as pd
 
 
-_NO_SECOND_TABLE = "No second table is selected. Choose one of the two nodes connected to this one."
+_NO_SECOND_TABLE = (
+    'This join needs two tables. Choose one under "Second table", or connect a table to each input.'
+)
 _MATCHES = {"how": ["left", "inner", "right", "outer", "semi", "anti", "asof"]}
 _AS_OF = {"how": ["asof"]}
 _DIFFERENCES = {"case": "case", "spaces": "spaces", "type": "number format"}
@@ -177,7 +179,7 @@ class JoinTables(TableStep):
     knows_senders: ClassVar[bool] = True
 
     right: Text = text_field(
-        "", title="Second table", description="The node that sends it, or its msg.topic."
+        "", title="Second table", description="The node that sends the table to join with."
     )
     how: How = Field(default="left", title="Result")
     keys: list[JoinKey] = Field(default=[JoinKey()], title="Keys")

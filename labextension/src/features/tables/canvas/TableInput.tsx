@@ -2,16 +2,15 @@
  * Form controls for table nodes: column and value pickers, expressions, detected options, files.
  */
 
-import { useContext, useEffect, useMemo, useState, type JSX } from 'react';
-import { typedText, wiresOf } from '../../../model/entry.js';
-import { nodeLabel } from '../../../model/labels.js';
+import { useContext, useMemo, useState, type JSX } from 'react';
+import { typedText } from '../../../model/entry.js';
 import { completeExpression, tableOf, type Column } from '../model/tables.js';
-import { useEditor, useSnapshot } from '../../../canvas/context.js';
 import { CodeText } from '../../../canvas/form/CodeText.js';
-import { useForm } from '../../../canvas/form/form.js';
 import { SelectInput, TextInput, type InputProps } from '../../../canvas/form/inputs.js';
 import { TextsInput } from '../../../canvas/form/PairsInput.js';
+import { SecondTable } from './SecondTable.js';
 import { PreviewContext } from './usePreview.js';
+import { useTableFiles } from './useTableFiles.js';
 import type { FeatureControlProps } from '../../../canvas/form/Fields.js';
 
 type TableInputProps = FeatureControlProps<'table'>;
@@ -68,7 +67,7 @@ export function TableInput(props: TableInputProps): JSX.Element {
     case 'file':
       return <FilePath {...props} />;
     case 'sender':
-      return <Sender {...props} />;
+      return <SecondTable {...props} />;
   }
 }
 
@@ -127,37 +126,8 @@ function Guessed(props: TableInputProps): JSX.Element {
   );
 }
 
-function Sender(props: TableInputProps): JSX.Element {
-  const { store, palette } = useEditor();
-  const { entry } = useForm();
-  const labels = useSnapshot(store)
-    .entries.filter(other => wiresOf(other).flat().includes(entry.id))
-    .map(other => [other.id, nodeLabel(other, palette.get(other.type))] as const);
-  return (
-    <Guessed
-      {...props}
-      field={{
-        ...props.field,
-        empty: props.field.empty || '(choose)',
-        labels: Object.fromEntries(labels)
-      }}
-    />
-  );
-}
-
 function FilePath(props: TableInputProps): JSX.Element {
-  const { host } = useEditor();
-  const [files, setFiles] = useState<readonly Option[]>([]);
-  const canAsk = host.capabilities.files ?? host.capabilities.run;
-  useEffect(() => {
-    if (!canAsk) return;
-    host.ask('table.files').then(
-      paths => {
-        if (Array.isArray(paths)) setFiles(paths.map(path => [typedText(path), '']));
-      },
-      () => undefined // the preview says why the kernel does not answer
-    );
-  }, [host, canAsk]);
+  const files = useTableFiles().map((path): Option => [path, '']);
   return <SuggestInput {...props} placeholder={props.field.empty} options={files} />;
 }
 
