@@ -51,6 +51,8 @@ def test_a_docked_flow_wraps_and_stays_tidy_until_a_node_is_moved(lab: Lab, page
     wait_until(lambda: is_inside(find("node-joined"), find("stage")), "the second row")
     picture(page, "tidy-docked")
     assert scale_of(editor) >= 0.79
+    report, stage = find("node-report").bounding_box(), find("stage").bounding_box()
+    assert report["x"] + report["width"] <= stage["x"] + stage["width"]
     assert page.evaluate(HIDDEN_WIRES) == []
 
     # 2. An edit lays it out again, and writes no order.

@@ -28,7 +28,7 @@ export interface WireRoute {
   /** Where it may first change its height. */
   readonly turnX: number;
   readonly via: readonly Point[];
-  /** It leads back to the start of the next band, with `via` as its corners. */
+  /** It leads back to the start of the next band, with the first two of `via` as its corners. */
   readonly wraps: boolean;
 }
 
@@ -55,7 +55,7 @@ const onGrid = (value: number): number => Math.ceil(value / GRID) * GRID;
 /**
  * Unconnected parts of the graph go below each other.
  *
- * @param room The width at which a part continues in a new band, where only one wire must follow.
+ * @param room The width at which a part continues in a new band, where only one output leads on.
  */
 export function layOut(graph: LayoutGraph, room = Infinity): Layout {
   const layout: Layout = { places: new Map(), routes: new Map() };
@@ -65,7 +65,7 @@ export function layOut(graph: LayoutGraph, room = Infinity): Layout {
     let before: Band | undefined;
     for (const ids of bandsOf(part, columnOf, room)) {
       const band = drawBand(subgraph(part, ids), columnOf, top, layout);
-      if (before) routeWrap(part, before, band, layout);
+      if (before) routeWraps(before, band, layout);
       before = band;
       top = band.bottom + LANE;
     }
@@ -74,11 +74,17 @@ export function layOut(graph: LayoutGraph, room = Infinity): Layout {
   return layout;
 }
 
-function subgraph({ nodes, wires, orders }: LayoutGraph, ids: ReadonlySet<string>): LayoutGraph {
+/** Some nodes, with all wires into them. In a band, these include the wires from the band above. */
+function subgraph(graph: LayoutGraph, ids: ReadonlySet<string>): LayoutGraph {
+  const wires = graph.wires.filter(
+    ({ source, target }) => graph.nodes.has(source) && ids.has(target)
+  );
+  const ends = new Set([...ids, ...wires.map(({ source }) => source)]);
+  const orders = graph.orders.map(order => order.filter(id => ends.has(id)));
   return {
-    nodes: new Map([...nodes].filter(([id]) => ids.has(id))),
-    wires: wires.filter(({ source, target }) => ids.has(source) && ids.has(target)),
-    orders: orders.map(order => order.filter(id => ids.has(id))).filter(({ length }) => length > 1)
+    nodes: new Map([...graph.nodes].filter(([id]) => ids.has(id))),
+    wires,
+    orders: orders.filter(({ length }) => length > 1)
   };
 }
 
@@ -153,13 +159,18 @@ function widthsOf({ nodes }: LayoutGraph, columnOf: ColumnOf): Map<number, numbe
 
 /** Splits a connected graph into runs of columns that fit a width, as far as its wires allow. */
 function bandsOf(graph: LayoutGraph, columnOf: ColumnOf, room: number): Set<string>[] {
-  const canStartBand = (column: number): boolean => {
+  const canStartBand = (column: number, start: number): boolean => {
     const [wire, ...others] = graph.wires.filter(
       ({ source, target }) => columnOf(source) < column !== columnOf(target) < column
     );
-    if (!wire || others.length > 0) return false;
-    const isOnlyInput = graph.wires.every(each => each === wire || each.target !== wire.target);
-    return isOnlyInput && columnOf(wire.source) === column - 1 && columnOf(wire.target) === column;
+    if (!wire || columnOf(wire.source) !== column - 1) return false;
+    if (others.length === 0) {
+      const isOnlyInput = graph.wires.every(each => each === wire || each.target !== wire.target);
+      return isOnlyInput && column - start > 1 && columnOf(wire.target) === column;
+    }
+    // The sender ends up above the whole band, so it must be the first input wherever it is one.
+    const isFirst = graph.orders.every(order => order.indexOf(wire.source) <= 0);
+    return isFirst && others.every(each => each.source === wire.source && each.port === wire.port);
   };
   const starts = [0];
   const lefts = new Map<number, number>();
@@ -168,7 +179,7 @@ function bandsOf(graph: LayoutGraph, columnOf: ColumnOf, room: number): Set<stri
   for (const [column, width] of widthsOf(graph, columnOf)) {
     const start = starts.at(-1) ?? 0;
     lefts.set(column, left);
-    if (room < Infinity && column - start > 1 && canStartBand(column)) lastChance = column;
+    if (room < Infinity && canStartBand(column, start)) lastChance = column;
     if (left + width - (lefts.get(start) ?? 0) > room && lastChance > start)
       starts.push(lastChance);
     left += width + COLUMN_GAP;
@@ -239,9 +250,8 @@ function reachOf(node: LayoutNode | undefined): { up: number; down: number } {
 
 /** Cuts the forward wires into segments, with a vertex in each column that they pass. */
 function layered(graph: LayoutGraph, columnOf: ColumnOf) {
-  const byId = new Map<string, Vertex>(
-    [...graph.nodes.keys()].map(id => [id, { id, column: columnOf(id) }])
-  );
+  const ends = [...graph.nodes.keys(), ...graph.wires.map(({ source }) => source)];
+  const byId = new Map<string, Vertex>(ends.map(id => [id, { id, column: columnOf(id) }]));
   const vertices = [...byId.values()];
   const segments: Segment[] = [];
   const lanes = new Map<WireEnds, Vertex[]>();
@@ -272,14 +282,14 @@ function layered(graph: LayoutGraph, columnOf: ColumnOf) {
   return { vertices, segments, orders, lanes };
 }
 
-/** Leads the wire from the end of a band to the start of the next, through the gap between them. */
-function routeWrap({ wires }: LayoutGraph, upper: Band, lower: Band, layout: Layout): void {
-  const wire = wires.find(
-    ({ source, target }) => upper.graph.nodes.has(source) && lower.graph.nodes.has(target)
-  );
-  if (!wire) return;
+/** Leads the wires from the end of a band to the start of the next, through the gap between them. */
+function routeWraps(upper: Band, lower: Band, { routes }: Layout): void {
   const turnX = upper.right + LANE;
   const y = upper.bottom + LANE / 2;
-  const via = [turnX, MARGIN - LANE].map(x => ({ x, y }));
-  layout.routes.set(wireId(wire), { turnX, via, wraps: true });
+  const corners = [turnX, MARGIN - LANE].map(x => ({ x, y }));
+  for (const wire of lower.graph.wires) {
+    if (!upper.graph.nodes.has(wire.source)) continue;
+    const lane = routes.get(wireId(wire))?.via ?? [];
+    routes.set(wireId(wire), { turnX, via: [...corners, ...lane], wraps: true });
+  }
 }

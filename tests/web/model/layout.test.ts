@@ -62,8 +62,15 @@ function faultsOf(store: TidyStore) {
     const { turnX = from.x, via = [], wraps = false } = store.routes().get(wireId(wire)) ?? {};
     if (wraps) faults.wraps += 1;
     else if (to.x <= from.x) faults.backward += 1;
-    const corner = wraps ? [{ x: via.at(-1)?.x ?? 0, y: to.y }] : [];
-    const points = [from, { x: turnX, y: from.y }, ...via, ...corner, to];
+    const corner = wraps ? [{ x: via[1]?.x ?? 0, y: (via[2] ?? to).y }] : [];
+    const points = [
+      from,
+      { x: turnX, y: from.y },
+      ...via.slice(0, 2),
+      ...corner,
+      ...via.slice(2),
+      to
+    ];
     return points.slice(1).map((b, index) => ({ wire, a: points[index] as Point, b }));
   });
   const side = (a: Point, b: Point, c: Point): number =>
@@ -164,7 +171,7 @@ describe('the automatic layout', () => {
     node('airlines', 'notebook variable', 0, 'join')
   ];
 
-  it.each([Infinity, 660])('draws a report without a crossing, in a width of %d', room => {
+  it.each([Infinity, 660, 500])('draws a report without a crossing, in a width of %d', room => {
     const { store } = tidy(REPORT, room);
     const { wraps, ...faults } = faultsOf(store);
     expect(faults).toEqual({ overlaps: 0, backward: 0, covered: 0, shared: 0, crossings: 0 });
@@ -177,9 +184,9 @@ describe('the automatic layout', () => {
     expect(wraps > 0).toBe(room < Infinity);
   });
 
-  it('draws inputs in their written order, and the second table of a join below the first', () => {
+  it.each([Infinity, 500])('draws inputs in their order, in a width of %d', room => {
     const listed = REPORT.map(e => (e.id === 'report' ? { ...e, order: ['plot', 'sort'] } : e));
-    const { byId } = tidy(listed).store.getSnapshot();
+    const { byId } = tidy(listed, room).store.getSnapshot();
     const y = (id: string): number => Number(byId.get(id)?.['y']);
     expect(y('plot')).toBeLessThan(y('sort'));
     expect(y('group')).toBeLessThan(y('airlines'));
