@@ -2,6 +2,7 @@
 
 import asyncio
 import json
+import re
 
 import pytest
 
@@ -197,6 +198,21 @@ def test_a_run_tells_of_what_was_left_out(flow):
     run = flow.run()
     assert "0 errors; 1 skipped, see flow.check()" in repr(run)
     assert "Unknown node type" in run._repr_html_()
+
+
+@pytest.mark.integration
+def test_a_run_lists_its_nodes_in_flow_order_and_links_to_its_report(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "sales.csv").write_text("shop,units\nNorth,2\n", "utf-8")
+    flow = Flow("sales")
+    report = flow.report(path="all sales.report.html", name="last")
+    table = flow.read_table("sales.csv").sort_rows("units", name="first")
+    table >> report
+    table.unique_rows(name="second") >> report
+    with flow.run(wait="auto") as run:
+        html = run._repr_html_()
+    assert re.findall("<tr><td>(.*?)<", html) == ["first", "second", "last"]
+    assert '<a href="all%20sales.report.html">' in html
 
 
 def test_a_node_with_a_button_shows_messages_as_they_were_given(flow):

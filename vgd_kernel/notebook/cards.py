@@ -6,6 +6,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from html import escape
 from typing import Any
+from urllib.parse import quote
 
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.labels import node_label
@@ -47,6 +48,7 @@ def card(
     has_error: bool = False,
     about: str = "",
     lines: Iterable[str] = (),
+    files: Iterable[str] = (),
     facts: Mapping[str, Any] | None = None,
     columns: Sequence[str] = (),
     rows: Iterable[Sequence[Any]] = (),
@@ -58,6 +60,7 @@ def card(
         has_error: Makes the dot red regardless of the state.
         about: A sentence below the title.
         lines: More lines of text below that.
+        files: Paths relative to the notebook, shown as links.
         facts: Names and values, one per line. Empty values are omitted.
         columns: The table headers. Empty columns are omitted.
         rows: The table rows. Values in the `STATE` column get a colored dot.
@@ -67,6 +70,7 @@ def card(
     if about:
         parts.append(f"<div>{escape(about)}</div>")
     parts += (f"<div>{escape(line)}</div>" for line in lines)
+    parts += (f'<div><a href="{quote(path)}">{escape(path)}</a></div>' for path in files)
     shown = {key: value for key, value in (facts or {}).items() if value not in ("", None, {}, [])}
     if shown:
         cells = (f"<tr><th>{escape(k)}</th><td>{_cell(v)}</td></tr>" for k, v in shown.items())

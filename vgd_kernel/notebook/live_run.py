@@ -36,6 +36,7 @@ from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
 from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of, with_pins
+from vgd_kernel.model.document.wiring import in_flow_order
 from vgd_kernel.model.errors import (
     FlowError,
     MessageError,
@@ -48,7 +49,7 @@ from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import entry_name
 from vgd_kernel.model.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
+from vgd_kernel.model.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
 from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import job_flows, node_values
@@ -1018,9 +1019,11 @@ class LiveRun(ExtendedRun):
     def _card(self) -> str:
         by_node, verdict = self._run.metrics(), self._verdict()
         busy = sorted(by_node.items(), key=lambda item: item[1].received, reverse=True)
+        ranks = {id: rank for rank, id in enumerate(in_flow_order(self.document))}
+        shown = sorted(busy[:MAX_ROWS], key=lambda item: ranks.get(item[0], len(ranks)))
         rows = (
             (label_of(self.document, id), node.received, node.errors, _median(node))
-            for id, node in busy[:MAX_ROWS]
+            for id, node in shown
             if node.received
         )
         faults = failures(self._run.faults()) if self._running else []
@@ -1038,9 +1041,18 @@ class LiveRun(ExtendedRun):
             state=state,
             has_error=bool(about) and state not in ("degraded", "stopped"),
             about=f"{about} {self._step_warnings()}".strip(),
+            files=self._reports(),
             columns=columns,
             rows=rows,
         )
+
+    def _reports(self) -> list[str]:
+        """Return the paths of the run's reports, relative to the working directory."""
+        retention = self.inspection.retention
+        if retention.run_id != self._run.id:
+            return []
+        links = (each.bundle.get(REPORT_MIME) for each in retention.displays())
+        return [relative_path(link["path"], Path.cwd()) for link in links if link]
 
 
 def _median(node: NodeMetrics) -> str:

@@ -11,9 +11,6 @@ PAGE_SUFFIX = ".report.html"
 
 PDF_SUFFIX = ".report.pdf"
 
-REPORT_MIME = "application/vnd.vgd.report+json"
-"""MIME type of the display that points to a page: ``{"path": …, "name": …, "title": …}``."""
-
 
 @runtime_checkable
 class Publishing(Protocol):

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+from graphlib import CycleError, TopologicalSorter
 from typing import Any, TypeVar
 
 from vgd_kernel.model.flow import FlowDocument
@@ -50,6 +51,19 @@ def reachable(starts: Iterable[T], following: Callable[[T], Iterable[T]]) -> lis
                 visited.add(target)
                 ordered.append(target)
     return ordered
+
+
+def in_flow_order(entries: Iterable[Mapping[str, Any]]) -> list[str]:
+    """Return the IDs of entries, each after its senders. With a loop, they keep their order."""
+    by_id = {entry["id"]: entry for entry in entries}
+    sorter = TopologicalSorter[str](dict.fromkeys(by_id, ()))
+    for id, entry in by_id.items():
+        for _, target in wires_of(entry):
+            sorter.add(target, id)
+    try:
+        return [id for id in sorter.static_order() if id in by_id]
+    except CycleError:
+        return list(by_id)
 
 
 def in_input_order(

@@ -23,6 +23,9 @@ StatusFill = Literal["", "red", "green", "yellow", "blue", "grey"]
 StatusShape = Literal["", "dot", "ring"]
 LogLevel = Literal["debug", "info", "warn", "error"]
 
+REPORT_MIME = "application/vnd.vgd.report+json"
+"""MIME type of the display that points to a page: ``{"path": …, "name": …, "title": …}``."""
+
 
 @dataclass(frozen=True, slots=True)
 class Origin:

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, REPORT_MIME, Publishing
+from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.nodes._table_files import with_date
 from vgd_kernel.features.tables.nodes._warnings import summarize
@@ -37,6 +37,7 @@ from vgd_kernel.model.python.libraries import import_in_background
 from vgd_kernel.model.runtime.folders import default_file
 from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.model.telemetry.events import REPORT_MIME
 from vgd_kernel.nodes.storage._files import located
 
 if TYPE_CHECKING:
