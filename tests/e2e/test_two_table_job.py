@@ -16,6 +16,7 @@ from lab_driver import (
 )
 from playwright.sync_api import Page, expect
 from test_guided_report import BARS, is_inside
+from test_join_ports import drag
 from test_sources import drag_from_file_browser, listed
 from test_table_report import User
 from waiting import wait_until
@@ -23,7 +24,7 @@ from waiting import wait_until
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
 
 TRIPS = "carrier,status,delay\nAA,flown,4\nAA,flown,6\nUA,flown,3\nUA,canceled,90\nAA,canceled,70\n"
-CARRIERS = "carrier,name\nAA,Zephyr\nUA,Alpine\n"
+CARRIERS = "carrier,name,founded\nAA,Zephyr,1930\nUA,Alpine,1926\n"
 DELAYS = [["UA", 3], ["AA", 10]]
 """Of the flown trips, in the order of the carriers' names."""
 
@@ -74,23 +75,16 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     user.field("by").get_by_text("carrier").click()
     user.choose("summaries.0.column", "delay")
     choose_next("join tables")
-    user.form.get_by_test_id("form-done").click()
-    stand_still(page)
-    listed(page, "carriers.csv").hover()
-    page.mouse.down()
-    second = dock.locator("[data-testid^=input-second-]").bounding_box()
-    page.mouse.move(second["x"] + second["width"] / 2, second["y"] + second["height"] / 2, steps=6)
-    page.mouse.up()
-    expect(user.size).to_have_text("2 rows, 2 columns")
+    expect(user.form).to_contain_text("This join needs two tables.")
+    user.choose("right", "Read the file carriers.csv")
     expect_code('carriers = flow.read_table("carriers.csv")')
-    user.form.get_by_test_id("form-done").click()
-    dock.locator("[data-node-type='join tables']").dblclick()
     user.choose("keys.0.column", "carrier")
     choose_next("sort rows")
     user.choose("by.0.column", "name")
     add("plot")
     expect(user.field("xColumn").locator("option:checked")).to_contain_text("carrier")
     add("report")
+    expect_code('y="delay_sum"')
     dock.get_by_test_id("tool-schedule").click()
     jobs = page.get_by_test_id("jobs")
     expect(jobs.get_by_test_id("job-next")).to_contain_text("every day")
@@ -120,6 +114,17 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     for node in dock.locator(".react-flow__node").all():
         assert is_inside(node, dock.get_by_test_id("stage"))
 
+    # The marks of reused results cover neither the zoom buttons nor a title.
+    dock.get_by_test_id("tool-run").click()
+    note = dock.get_by_test_id("freshness")
+    button = dock.get_by_test_id("tool-dock").bounding_box()
+    assert note.bounding_box()["x"] > button["x"] + button["width"]
+    assert is_inside(note, dock)
+    picture(page, "two-tables-reused")
+    reused = dock.locator(".react-flow__node:has([data-mark=reused])").first
+    badge = reused.locator("[data-mark=reused]").bounding_box()
+    assert badge["y"] + badge["height"] <= reused.locator(".vgd-node-label").bounding_box()["y"] + 1
+
     # The code alone writes the same report.
     report = lab.root / "trips.report.html"
     assert bars_in(page, report) == DELAYS
@@ -129,3 +134,13 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     wait_for_cell(page, 1)
     assert bars_in(page, report) == DELAYS
     expect(code).not_to_contain_text("id=")
+    expect(code_cell(page, 1).get_by_role("link", name=report.name)).to_be_visible()
+
+    # A file that is dropped on the second input replaces that table.
+    page.evaluate("window.jupyterapp.shell.activateById('filebrowser')")
+    stand_still(page)
+    drag(page, listed(page, "trips.csv"), dock.locator("[data-testid^=input-second-]"))
+    expect(code).to_contain_text(".join_tables(trips")
+
+    code_cell(page, 1).get_by_role("link", name=report.name).click()
+    expect(page.locator(".lm-DockPanel-tabBar").get_by_text(report.name)).to_be_visible()
