@@ -10,6 +10,9 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
+CGROUP = Path("/sys/fs/cgroup")
+"""Where a container finds its own limits; cgroup v2 at the top, v1 in a folder per controller."""
+
 PLATFORM: str = sys.platform
 """The system's name as Node.js reports it; only for display."""
 

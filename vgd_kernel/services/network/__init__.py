@@ -17,13 +17,19 @@ def network_services(
     settings: NetworkSettings, holders: PortHolders | None = None
 ) -> Mapping[type, Any]:
     # reading the settings imports this package too
+    from vgd_kernel.services.lazy_proxy import LazyProxy
     from vgd_kernel.services.network.http_client import AiohttpClient
     from vgd_kernel.services.network.http_server import FlowHttpServer
-    from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 
     return {
         HttpServer: FlowHttpServer(settings, holders),
         HttpClient: AiohttpClient(settings.http_user_agent),
-        MqttConnector: OwnMqttConnector(),
+        MqttConnector: LazyProxy(_mqtt_connector),
         NetworkTimes: settings.times(),
     }
+
+
+def _mqtt_connector() -> MqttConnector:
+    from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
+
+    return OwnMqttConnector()

@@ -15,14 +15,12 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.snapshot import FixedLabels, Sample
+from vgd_kernel.system.host import CGROUP
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run
 
 Json = dict[str, Any]
-
-CGROUP = Path("/sys/fs/cgroup")
-"""Where a container finds its own limits; cgroup v2 at the top, v1 in a folder per controller."""
 
 _BOUNDS = (*(f"{bound:g}" for bound in LATENCY_BOUNDS_S), "+Inf")
 

@@ -16,9 +16,9 @@ from typing import Any
 
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.services.telemetry.readings import CGROUP
 from vgd_kernel.system import posix
 from vgd_kernel.system.files import lock_file
+from vgd_kernel.system.host import CGROUP
 
 _ADVICE = 'Filter, group or select columns earlier in the chain, or end it with "write table".'
 _QUERY_ADVICE = "Filter, group or select columns before sorting or joining"
