@@ -271,13 +271,10 @@ class Fetched:
 
 
 def _guessed_zones(frame: Any, rows: Sequence[Sequence[Any]]) -> Iterator[tuple[str, bool]]:
-    """Mark and yield the columns whose zone comes from SQLite's offsets, and whether none fits."""
-    from vgd_kernel.features.tables.nodes._helpers.arrow_columns import note_zone
-
+    """Yield the columns whose zone comes from SQLite's offsets, and whether none fits."""
     for at, (name, dtype) in enumerate(frame.dtypes.items()):
         if (zone := getattr(dtype, "tz", None)) is None:
             continue
-        note_zone(frame, zone, is_guessed=True)
         texts = (str(row[at]) for row in rows if row[at])
         yield name, zone is UTC and not all(text.endswith(("Z", "+00:00")) for text in texts)
 

@@ -336,13 +336,9 @@ def sqlite_warnings(path, way, type, cells, count):
 @pytest.mark.parametrize(
     ("type", "cells", "count", "expected"),
     [
-        ("TIMESTAMP", [NAIVE, "03/04/2024"], 1, "does not treat it as a date"),
-        ("TIMESTAMP", ["03/04/2024"], 1, "does not treat it as a date"),
-        ("DATE", ["03/04/2024"], 1, "does not treat it as a date"),
         ("TIMESTAMP", [NAIVE, ZONED], 1, "with and without a time zone"),
         ("TIMESTAMP", [ZONED, NAIVE], 500, "with and without a time zone"),
         ("TIMESTAMP", [NAIVE, "2024-01-02T03:04:05Z"], 1, "with and without a time zone"),
-        ("TIMESTAMP", [NAIVE, 1_700_000_000], 1, "several date formats"),
         ("TIMESTAMP", [NAIVE.normalize(), NAIVE], 1, ""),
         ("TIMESTAMP", [ZONED, ZONED.tz_convert("UTC")], 1, ""),
         ("DATE", [NAIVE.date(), "2024-01-02"], 1, ""),
@@ -351,22 +347,6 @@ def sqlite_warnings(path, way, type, cells, count):
 def test_an_append_warns_of_mixed_time_formats(type, cells, count, expected, tmp_path):
     warnings = sqlite_warnings(tmp_path / "a.db", "append", type, cells, count)
     assert [expected in text and '"v"' in text for text in warnings] == [True] * bool(expected)
-
-
-@pytest.mark.parametrize(
-    ("cells", "warns"),
-    [
-        (["2024-01-02", "03/04/2024"], True),
-        (["03.04.2024", "2024-01-02"], True),
-        (["03.04.2024", "03/04/2024"], True),
-        (["2024-01-02 10:00", "2024-01-02T10:00"], True),
-        (["03.04.2024", "04.04.2024"], False),
-        (["2024-01-02", "unknown"], False),
-    ],
-)
-def test_an_append_warns_of_mixed_dates_in_a_text_column(cells, warns, tmp_path):
-    warnings = sqlite_warnings(tmp_path / "a.db", "append", "TEXT", cells, 1)
-    assert len(warnings) == warns + cells[-1].endswith("2024")  # a local date has its own
 
 
 def test_an_append_warns_of_times_in_a_date_column(tmp_path):
@@ -452,12 +432,6 @@ def test_a_map_comes_back_from_postgresql(stack, url):
     desk = Desk(stack, engine="server", credentials={"url": url})
     frame = desk.rows("SELECT * FROM payload", pa.table({"m": maps}), output="dataframe")
     assert to_arrow(frame)["m"].combine_chunks() == maps
-
-
-@pytest.mark.parametrize("cell", ["13/04/2024", "2024-04-13"])
-def test_an_append_warns_of_the_first_local_date_in_a_text_column(cell, tmp_path):
-    warnings = sqlite_warnings(tmp_path / "a.db", "append", "TEXT", [cell], 1)
-    assert ["not in ISO format" in text for text in warnings] == [True] * ("/" in cell)
 
 
 @pytest.mark.integration

@@ -427,12 +427,12 @@ def converted(table: Table, name: str, code: str, noun: str, advice: str, field:
     if lost:
         one, many = f"is not a {noun}; it counts", f"are not {noun}s; they count"
         table.warn(f'Column "{name}": {places} {one if lost == 1 else many} as empty.')
-    if noun == "duration" and (caveat := minutes_caveat(name, column)):
+    if noun == "duration" and (caveat := minutes_caveat(column)):
         table.warn(f'Column "{name}" {caveat}.')
     return code
 
 
-def minutes_caveat(name: str, texts: pd.Series[Any]) -> str:
+def minutes_caveat(texts: pd.Series[Any]) -> str:
     """Return a caveat if 59:30 is beside 1:02:10, and so may be minutes and seconds."""
     share = functions()["matching_share"]
     if not share(texts, r"-?\d+:\d\d"):

@@ -325,7 +325,7 @@ def _parse_dates(texts: Any, name: str, options: Options) -> tuple[Any, Rule]:
 def _parse_durations(texts: Any, name: str, options: Options) -> tuple[Any, Rule]:
     cells = texts.to_pandas()
     values = pa.chunked_array([pa.array(read_durations(cells))])
-    return values, Rule("duration", caveat=minutes_caveat(name, cells))
+    return values, Rule("duration", caveat=minutes_caveat(cells))
 
 
 def _parse_booleans(texts: Any, name: str, options: Options) -> tuple[Any, Rule]:

@@ -32,7 +32,6 @@ from vgd_kernel.features.tables.nodes._formats.parts import (
 from vgd_kernel.features.tables.nodes._formats.sources import Source
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     from_arrow,
-    note_zone,
     with_string_types,
 )
 from vgd_kernel.features.tables.nodes._helpers.common_types import append_rows
@@ -62,7 +61,7 @@ def joined(parts: list[Part], options: Options) -> Reading:
         without_zone = align_zones(frames)
         combined.lines = ()
         combined.frame = append_rows(*frames)
-    _note_origins(combined.frame, parts)
+    with_string_types(combined.frame, [part.frame for _, part in parts])
     if first.sheet:
         combined.guesses = {**combined.guesses, "sheet": "*"}
     absent = _add_absent_fields(combined, options)
@@ -121,15 +120,6 @@ def _with_path_columns(frame: pd.DataFrame, source: Source, options: Options) ->
             raise TableError(text, field="fileColumn")
         frame = frame.assign(**{options.file_column: source.name})
     return frame
-
-
-def _note_origins(frame: pd.DataFrame, parts: list[Part]) -> None:
-    """Record the parts' string types in the table, and which zones were guessed from text."""
-    with_string_types(frame, [part.frame for _, part in parts])
-    parsed = {name for _, part in parts for name, rule in part.rules.items() if rule.formats}
-    for name, dtype in frame.dtypes.items():
-        if name in parsed:
-            note_zone(frame, getattr(dtype, "tz", None), is_guessed=True)
 
 
 def _add_absent_fields(reading: Reading, options: Options) -> list[str]:
@@ -197,7 +187,6 @@ def _report_common_types(combined: Reading, parts: list[Part], frames: list[pd.D
         if (dtype := combined.frame[name].dtype).kind in "OU":
             combined.warnings += type_warnings(name, columns, dtype)
         elif "/" in (zone := str(getattr(dtype, "tz", None))) and zone not in zones:
-            note_zone(combined.frame, zone, is_guessed=True)
             combined.notes.append(GUESSED_ZONE.format(quoted(name), zone))
         if combined.guesses.get("format") in ("feather", "parquet"):
             combined.notes += _type_drift(name, columns)

@@ -95,19 +95,6 @@ def with_string_types(frame: Any, sources: Any) -> Any:
     return frame
 
 
-def note_zone(frame: Any, zone: Any, *, is_guessed: bool) -> None:
-    """Note whether a time zone of a table was guessed from UTC offsets."""
-    if "/" in str(zone) and is_guessed != is_guessed_zone(frame, zone):
-        notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
-        notes[f"zone {zone}"] = "guessed" if is_guessed else ""
-        frame.attrs[STRING_TYPES] = json.dumps(notes)
-
-
-def is_guessed_zone(frame: Any, zone: Any) -> bool:
-    """Return what `note_zone` has noted."""
-    return bool(json.loads(frame.attrs.get(STRING_TYPES, "{}")).get(f"zone {zone}"))
-
-
 def column_notes(frame: Any, topic: str, kinds: str) -> dict[str, str]:
     """Return the notes on a topic, of the columns that still have one of NumPy's kinds."""
     notes = json.loads(frame.attrs.get(STRING_TYPES, "{}"))
