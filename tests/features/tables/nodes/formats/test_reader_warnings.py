@@ -58,10 +58,10 @@ def test_a_loss_or_an_ambiguity_is_one_warning(cells, warning):
     assert [warning in text for text in read("x", cells).warnings] == [True]
 
 
-def test_columns_with_the_same_stray_cell_share_a_warning():
+def test_columns_with_stray_cells_share_a_warning():
     (warning,) = read_table(b"a,b\n1,2\n**,**\n3,4\n", Options()).warnings
     assert 'column "a": "**" is not a number' in warning
-    assert 'Likewise for "b"' in warning
+    assert 'Likewise for "b" ("**" in row 3)' in warning
 
 
 def test_a_strict_reading_refuses_a_marker_that_is_otherwise_a_note():

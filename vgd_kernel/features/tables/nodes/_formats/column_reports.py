@@ -14,7 +14,7 @@ from typing import Any
 import pyarrow.compute as pc
 
 from vgd_kernel.features.tables.nodes._columns import DOUBTFUL_YEARS, TWO_DIGIT_YEARS
-from vgd_kernel.features.tables.nodes._formats.cells import Cells, Column, text_of
+from vgd_kernel.features.tables.nodes._formats.cells import Cells, Column
 from vgd_kernel.features.tables.nodes._formats.column_readers import (
     TRIM,
     UNGUARD,
@@ -61,7 +61,7 @@ def report_columns(
             reading.notes += _inference_notes(column, result)
         _report_rule(column.name, result, reading)
         if options.infers(column.name):
-            reading.warnings += _loss_warnings(column, result)
+            reading.warnings += _leap_second_warnings(column, result)
         for change in _text_changes(column, result, options, reading):
             changed_columns[change].append(column.name)
     reading.notes += [change_note(change, names) for change, names in changed_columns.items()]
@@ -124,8 +124,8 @@ def _report_rule(name: str, typed: TypedColumn, reading: Reading) -> None:
         remarks.append(TWO_DIGIT_YEARS.format(name))
 
 
-def _loss_warnings(column: Column, typed: TypedColumn) -> Iterator[str]:
-    """Yield a warning if the inferred type cannot tell all of a column's values apart."""
+def _leap_second_warnings(column: Column, typed: TypedColumn) -> Iterator[str]:
+    """Yield a warning if timestamps have leap seconds, which their type cannot hold."""
     name = quoted(column.name)
     has_seconds = any("%S" in format for format in typed.rule.formats)
     if has_seconds and column.texts is not None and holds(column.texts, b":60"):
@@ -133,36 +133,29 @@ def _loss_warnings(column: Column, typed: TypedColumn) -> Iterator[str]:
             f"Column {name} has leap seconds, which became the next second. Set the column type to "
             "text or date."
         )
-    if typed.rule.kind == "text" and column.objects and has_several_types(column):
-        strings = {cell for cell in column.objects if isinstance(cell, str)}
-        others = {text_of(cell) for cell in column.objects if not isinstance(cell, str | None)}
-        if same := min(strings & others, default=""):
-            yield (
-                f"Column {name} has the value {same} and the text {quoted(same)}, which became the "
-                f"same text. Set the column type to text, or turn on {KEEP_TYPES}."
-            )
 
 
 def _report_kept_cells(
     typed: dict[str, TypedColumn], cells: Cells, options: Options, reading: Reading
 ) -> None:
-    """Warn of the cells that keep columns text; columns with the same such cell share a line."""
-    columns_by_cell = defaultdict[tuple[str, str], list[str]](list)
-    for name, column in typed.items():
-        if column.expected:
-            _, text = column.misfits[0]
-            columns_by_cell[text, column.expected].append(name)
-    for name, *others in columns_by_cell.values():
-        column = typed[name]
-        outcome = "the column was read as text to keep it"
-        if column.misfit_count > 1:
-            outcome += f" and {column.misfit_count - 1:,} more"
-        if others:
-            outcome += f". Likewise for {listed(others)}"
-        outcome += (
-            f". Set the column type to {column.expected} to leave such cells empty, or to text"
-        )
-        _report_first(name, column, outcome, cells, options, reading)
+    """Warn in one line of the cells that keep columns text, because they often have one cause."""
+    names = [name for name, column in typed.items() if column.expected]
+    if not names:
+        return
+    column = typed[names[0]]
+    outcome = "the column was read as text to keep it"
+    if column.misfit_count > 1:
+        outcome += f" and {column.misfit_count - 1:,} more"
+    outcome += f". Set the column type to {column.expected} to leave such cells empty, or to text"
+    others = []
+    for name in names[1:_NAMED_COLUMNS]:
+        at, text = typed[name].misfits[0]
+        others.append(f"{quoted(name)} ({quoted(text)} in row {cells.rows[at]})")
+    if rest := names[_NAMED_COLUMNS:]:
+        others.append(listed(rest))
+    if others:
+        outcome += f". Likewise for {', '.join(others)}"
+    _report_first(names[0], column, outcome, cells, options, reading)
 
 
 def _report_emptied_cells(

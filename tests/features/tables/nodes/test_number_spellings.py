@@ -58,8 +58,8 @@ def test_every_step_that_compares_text_as_numbers_warns_of_equal_ones(step):
 
 
 def test_a_number_and_its_text_do_not_merge_silently():
-    (warning,) = read('[{"a": 1}, {"a": "1"}, {"a": true}, {"a": "x"}]').warnings
-    assert 'Column "a" has the value 1 and the text "1"' in warning
+    (note,) = read('[{"a": 1}, {"a": "1"}, {"a": true}, {"a": "x"}]').notes
+    assert '"a" was mixed with other values, which became text' in note
     assert names_fw(UniqueRows(), read('[{"fw": 1}, {"fw": true}]', keeps_types=True).frame)
 
 
