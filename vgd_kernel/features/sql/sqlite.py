@@ -340,7 +340,7 @@ class SqliteDriver:
         if isinstance(error, (apsw.CantOpenError, apsw.NotADBError, apsw.CorruptError)):
             return SqlError(
                 f"Could not open {database.file or 'a file'}: {error}. Check that it is an SQLite "
-                "database, that its folder exists, and that the correct engine is selected."
+                'database and that its folder exists. For a DuckDB file, set engine="duckdb".'
             )
         if isinstance(error, apsw.BusyError):
             return SqlError(

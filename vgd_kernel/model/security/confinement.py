@@ -181,7 +181,7 @@ def how_to_grant(kind: str, what: str) -> str:
     return (
         f"To grant access, the owner runs `vgd sandbox grant NAME --{kind} {shlex.quote(what)}` "
         f"(for a job, add --job), or the administrator adds it to the setting sandbox_{setting}. "
-        "If the flow has a sandbox node, that must allow it too."
+        f"If the flow has a sandbox node, add it there, as in `flow.sandbox({setting}=[…])`."
     )
 
 

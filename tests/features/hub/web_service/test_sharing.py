@@ -668,7 +668,8 @@ async def test_only_the_owner_releases_a_value_and_never_a_stored_secret(
     assert "released" in (await share_command(f"hidden job weekly --release {ids[GENE]}")).out
     assert await is_visible()
     assert keeper.platform.store[ReleaseTable].all() == {ids[GENE]}
-    await share_command(f"hidden job weekly --hide {ids[GENE]}")
+    listing = await share_command(f"hidden job weekly --hide {ids[GENE]}")
+    assert "hidden except in results" in listing.out
     assert not await is_visible()
     audit = (service.folder / "audit.jsonl").read_text()
     assert ids[GENE] in audit

@@ -116,7 +116,10 @@ def _hidden(client: Client, arguments: argparse.Namespace) -> None:
 def _state(row: dict[str, Any]) -> str:
     if row["is_released"]:
         return "released"
-    return "stored secret" if row["is_stored"] else "hidden"
+    if row["is_stored"]:
+        return "stored secret"
+    # The server sends the text only of a value that is no secret, which results show.
+    return "hidden except in results" if row["value"] else "hidden"
 
 
 def _note_hidden(client: Client, arguments: argparse.Namespace, name: str) -> None:

@@ -242,7 +242,9 @@ class CleanTable(TableStep):
     - **Convert** to numbers, including formats such as `1.234,50 €`, to durations or to text
 
     In Python, `{"action": "down", "columns": ["price"], "by": ["shop"]}` fills within each shop.
-    The other fill actions are `fill`, `up`, `mean`, `median` and `interpolate`.
+    The other fill actions are `fill`, `up`, `mean`, `median` and `interpolate`. The action
+    `incomplete` removes rows with an empty cell, like pandas' `dropna`. The rest are `blank rows`,
+    `blank columns`, `trim`, `replace`, `number`, `duration` and `text`.
 
     **Input**: a table in `payload`. **Output**: the message with the cleaned table. Text that
     cannot be parsed as a number becomes a missing value, and a warning gives the row.
