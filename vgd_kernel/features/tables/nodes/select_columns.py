@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
 from pydantic import Field
 
@@ -15,6 +15,9 @@ from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import Label, Phrase, Rows
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
+
+if TYPE_CHECKING:
+    import pandas as pd
 
 
 class Rename(Item):
@@ -112,7 +115,7 @@ class SelectColumns(TableStep):
         if names:
             yield f"{table}.rename(columns={literal(names)})"
 
-    def apply(self, *values: Any) -> tuple[Any, list[str]]:
+    def apply(self, *values: Any) -> tuple[pd.DataFrame, list[str]]:
         """Give an empty list of rows the columns to keep, which it would have on another day."""
         if self.action == "keep" and self.columns and is_blank(values[0]):
             renamed = (rename.column for rename in self.renames if rename.column)
