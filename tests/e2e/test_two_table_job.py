@@ -120,6 +120,7 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     button = dock.get_by_test_id("tool-dock").bounding_box()
     assert note.bounding_box()["x"] > button["x"] + button["width"]
     assert is_inside(note, dock)
+    expect(dock.get_by_test_id("run-state")).to_contain_text("Finished")
     picture(page, "two-tables-reused")
     reused = dock.locator(".react-flow__node:has([data-mark=reused])").first
     badge = reused.locator("[data-mark=reused]").bounding_box()
@@ -135,6 +136,14 @@ def test_a_daily_report_of_two_files_takes_at_most_28_actions(lab: Lab, page: Pa
     assert bars_in(page, report) == DELAYS
     expect(code).not_to_contain_text("id=")
     expect(code_cell(page, 1).get_by_role("link", name=report.name)).to_be_visible()
+
+    # The table comes before its chart in the code, and the flow still fits.
+    stand_still(page)
+    report_node = dock.locator("[data-node-type=report]")
+    drag(page, dock.locator("[data-node-type='sort rows'] .source"), report_node)
+    expect(code).to_contain_text("flow.gather(sorted_by_name, ")
+    picture(page, "two-tables-gathered")
+    assert is_inside(report_node, dock.get_by_test_id("stage"))
 
     # A file that is dropped on the second input replaces that table.
     page.evaluate("window.jupyterapp.shell.activateById('filebrowser')")
