@@ -190,6 +190,12 @@ def test_equality_keeps_distinct_strings_apart(is_streamed, condition, expected)
     assert outcome(node)[0]["w"].to_pylist() == expected
 
 
+@pytest.mark.parametrize(("other", "count"), [("1:100", 0), ("1:2", 0), ("1:20", 1), ("closed", 1)])
+def test_another_spelling_matches_only_in_a_column_of_times(is_streamed, other, count):
+    rows = source(w=["01:10", other])
+    assert len(outcome(rows.filter_rows("w = '1:10'"))[0]) == count
+
+
 def test_equality_keeps_strings_apart_that_are_in_different_batches(is_streamed):
     rows = source(w=["1:10", *["1:20"] * 300_000, "01:10"])
     assert outcome(rows.filter_rows("w = '1:10'"))[0]["w"].to_pylist() == ["1:10"]

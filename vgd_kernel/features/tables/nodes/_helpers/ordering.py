@@ -102,20 +102,24 @@ def compare_text(left: Any, sign: str, right: Any) -> Any:
     return apply_operator(left, sign, right).fillna(sign == "!=").astype(bool)
 
 
-def spells_a_time_twice(distinct: Any) -> bool:
-    """Return whether strings such as the ratios 1:10 and 01:10 would become equal as times."""
-    clocks = distinct[distinct.str.fullmatch(CLOCK)]
-    return bool(parse_durations(clocks).dropna().duplicated().any())
+def are_distinct_times(distinct: Any) -> bool:
+    """Return whether a column's distinct strings are times, apart from words.
+
+    Ratios are not: 1:100 is no time, and 1:10 and 01:10 would be the same one.
+    """
+    is_candidate = distinct.str.contains(":") | distinct.str.fullmatch(CLOCK)
+    spans = parse_durations(distinct[is_candidate])
+    return not (spans.isna().any() or spans.duplicated().any())
 
 
 def compare_clock(values: Any, sign: str, *times: str) -> Any:
     """Compare strings with any of some times; words count as empty, and 8:00-9:00 as text.
 
-    Equality never merges distinct strings: a column that `spells_a_time_twice` counts as text.
+    Equality never merges distinct strings: it compares text unless they `are_distinct_times`.
     """
     codes, distinct = values.astype("string").factorize()
     texts = pd.Series(distinct)
-    if sign in ("==", "!=") and spells_a_time_twice(texts):
+    if sign in ("==", "!=") and not are_distinct_times(texts):
         is_listed = values.astype("string").isin(times).astype(bool)
         return is_listed if sign == "==" else ~is_listed
     spans = parse_durations(texts)

@@ -30,7 +30,7 @@ from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.decimals import decimal_math
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type, to_pandas, unsupported
 from vgd_kernel.features.tables.plan.lowering.methods import COLUMN_WISE, IN_BATCHES, ROW_WISE
-from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, spells_times_once
+from vgd_kernel.features.tables.plan.lowering.ordering import holds_distinct_times, holds_words
 from vgd_kernel.features.tables.plan.lowering.query import (
     HIDDEN,
     Check,
@@ -218,7 +218,7 @@ class Translator:
                 self.is_row_wise = False
                 return compare(operator_of(symbol), self.term(left), self.term(right), value)
             case ast.Call(ast.Name("compare_clock"), [text, ast.Constant("==" | "!="), *_]):
-                self.checks.append(spells_times_once(self.term(text).raw))
+                self.checks.append(holds_distinct_times(self.term(text).raw))
                 return self._in_batches(node, value)
         return self._method(node, value)
 

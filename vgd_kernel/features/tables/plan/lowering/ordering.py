@@ -9,7 +9,7 @@ import polars as pl
 
 from vgd_kernel.features.tables.nodes._columns import day_order_warnings
 from vgd_kernel.features.tables.nodes._helpers.notation import CLOCK, UNIT
-from vgd_kernel.features.tables.nodes._helpers.ordering import order_kind, spells_a_time_twice
+from vgd_kernel.features.tables.nodes._helpers.ordering import are_distinct_times, order_kind
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
 from vgd_kernel.features.tables.plan.lowering.dtypes import cells, is_text
 from vgd_kernel.features.tables.plan.lowering.methods import lowercase
@@ -62,15 +62,15 @@ def holds_words(name: str, *, is_ordered: bool = True, is_compared: bool = False
     return Check(measure, judge)
 
 
-def spells_times_once(text: pl.Expr) -> Check:
+def holds_distinct_times(text: pl.Expr) -> Check:
     """Return a check that `compare_clock` treats each batch as it would the whole column."""
 
     def measure(_: pl.LazyFrame, table: pl.LazyFrame) -> pl.LazyFrame:
-        return table.select(text=text).filter(pl.col("text").str.contains(f"^{CLOCK}$")).unique()
+        return table.select(text=text).filter(pl.col("text").str.contains(f":|^{CLOCK}$")).unique()
 
     def judge(evidence: Evidence) -> list[str]:
-        if spells_a_time_twice(evidence.rows["text"].unique().to_pandas().astype("string")):
-            raise NotLowered("Its text has several spellings of one time.")
+        if not are_distinct_times(evidence.rows["text"].unique().to_pandas().astype("string")):
+            raise NotLowered("Its text has several spellings of one time, or is not all times.")
         return []
 
     return Check(measure, judge)
