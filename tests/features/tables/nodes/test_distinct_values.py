@@ -8,7 +8,7 @@ import pytest
 from table_chains import query_of, run
 
 from vgd_kernel import Flow, col
-from vgd_kernel.features.tables.nodes._formats import partition_writing, writing
+from vgd_kernel.features.tables.nodes._formats import partition_writing, write_losses, writing
 from vgd_kernel.features.tables.nodes._formats.script_writing import for_csv, for_excel, json_text
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
 from vgd_kernel.features.tables.nodes._table import Table
@@ -124,7 +124,7 @@ def test_filling_warns_if_it_rounds_filled_cells(action):
 
 
 def test_excel_warns_of_rounded_decimals():
-    (warning,) = writing.unsupported(TABLE[["w", "price", "small"]], "excel")
+    (warning,) = write_losses.losses(TABLE[["w", "price", "small"]], "excel")
     assert 'Column "w" was rounded' in warning
 
 
