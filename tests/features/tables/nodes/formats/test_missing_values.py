@@ -12,7 +12,7 @@ from vgd_kernel.features.tables.nodes._formats.options import Options, TableErro
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 
 BIRDS = "kind,weight,sex\na,3750,male\na,NA,NA\nb,3475,NA\nb,3800,female\n"
-REGIONS = "region,state,sales\nEMEA,BY,5\nNA,NA,NA\nEU,HH,7\n"
+REGIONS = "region,state,sales\nEMEA,BY,5\nNA,NA,NA\nEU,HH,7\nOther,HH,2\n"
 
 
 def read(text, **options):

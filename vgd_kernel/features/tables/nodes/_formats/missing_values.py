@@ -113,8 +113,10 @@ def _text_columns(readings: Sequence[Reading], options: Options) -> list[str]:
 
 
 def _are_short_codes(cells: pd.Series[Any]) -> bool:
-    """Return whether all cells are like US, EMEA or B6, beside which NA may be a code too."""
-    return bool(cells.str.fullmatch("[A-Z0-9]{1,5}").all() and cells.str.isalpha().any())
+    """Return whether most values are like US, EMEA or B6, beside which NA may be a code too."""
+    distinct = cells.drop_duplicates()
+    codes = distinct[distinct.str.fullmatch("[A-Z0-9]{1,5}")]
+    return 2 * len(codes) > len(distinct) and bool(codes.str.isalpha().any())
 
 
 def _hide_quoted_markers(
