@@ -116,9 +116,7 @@ class ReadTable(TableFileNode):
     as empty. Times with a UTC offset keep their local time. The **column types** `decimal(12,2)`
     and `day` give exact decimals and dates without a time.
 
-    `NA`, `NULL` and `n/a` among numbers or dates are empty cells. If a file uses `NA` or `NULL` in
-    that way, they are also empty in its text columns, unless they are quoted or the column's type
-    is set to text. To choose the markers yourself, list them under **Missing value markers**.
+    If a file uses `NA` or `NULL` for missing numbers, they are empty cells in its text columns too.
 
     **Input**: optional. If the input is not connected, the node reads the file when the flow starts
     and when you click its button. With an empty **File** it reads `msg.filename`, or the content in
