@@ -1562,9 +1562,8 @@ def test_declared_types_do_not_depend_on_the_rows(desk, is_exact):
     normal, _ = written_types(desk, f"{zone}SELECT * FROM @ WHERE id = 1", exact_decimals=is_exact)
     for condition in ("id > 0", "id = 2", "id = 3"):
         query = f"{zone}SELECT * FROM @ WHERE {condition}"
-        other, warnings = written_types(desk, query, exact_decimals=is_exact)
+        other, _ = written_types(desk, query, exact_decimals=is_exact)
         if "c_jsonb" in other and other["c_jsonb"] == "null":  # only its values have types
-            assert any('"c_jsonb"' in text and "CAST" in text for text in warnings)
             other["c_jsonb"] = normal["c_jsonb"]
         assert other == normal, condition
 

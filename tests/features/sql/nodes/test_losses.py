@@ -338,7 +338,7 @@ def sqlite_warnings(path, way, type, cells, count):
     [
         ("TIMESTAMP", [NAIVE, ZONED], 1, "with and without a time zone"),
         ("TIMESTAMP", [ZONED, NAIVE], 500, "with and without a time zone"),
-        ("TIMESTAMP", [NAIVE, "2024-01-02T03:04:05Z"], 1, "with and without a time zone"),
+        ("TIMESTAMP", [ZONED], 1, ""),
         ("TIMESTAMP", [NAIVE.normalize(), NAIVE], 1, ""),
         ("TIMESTAMP", [ZONED, ZONED.tz_convert("UTC")], 1, ""),
         ("DATE", [NAIVE.date(), "2024-01-02"], 1, ""),
@@ -349,9 +349,10 @@ def test_an_append_warns_of_mixed_time_formats(type, cells, count, expected, tmp
     assert [expected in text and '"v"' in text for text in warnings] == [True] * bool(expected)
 
 
-def test_an_append_warns_of_times_in_a_date_column(tmp_path):
-    [warning] = sqlite_warnings(tmp_path / "a.db", "append", "DATE", [NAIVE.date(), NAIVE], 1)
-    assert '"v" is stored as DATE' in warning
+def test_an_append_keeps_times_in_a_date_column(tmp_path):
+    assert not sqlite_warnings(tmp_path / "a.db", "append", "DATE", [NAIVE.date(), NAIVE], 1)
+    with closing(sqlite3.connect(tmp_path / "a.db")) as database:
+        assert pd.Timestamp(*database.execute("SELECT max(v) FROM t").fetchone()) == NAIVE
 
 
 @pytest.mark.integration

@@ -57,7 +57,7 @@ def test_sql_names_decimals_that_become_floats(is_exact):
 
 
 def test_long_integers_and_intervals_are_named():
-    assert '"h" has integers' in outcome(source(h=pa.array([2**63], "u8")), "out.xlsx")[1]
+    assert '"h" was written as text' in outcome(source(h=pa.array([2**63], "u8")), "out.xlsx")[1]
     Path("in.jsonl").write_text(f'{{"h": {2**63}}}\n')
     assert '"h" has very large' in outcome(Flow().read_table("in.jsonl", keep_types=True))[1]
     with pytest.importorskip("duckdb").connect() as database:
