@@ -111,7 +111,7 @@ def test_other_formats_keep_the_values_or_warn(suffix, seeds, tmp_path):
             reading = read_table(str(path), Options(keeps_types=keeps_types))
             names = [name for name in is_verbatim if is_verbatim[name] == keeps_types]
             expected = table
-            if any("Skipped as empty" in text for text in reading.warnings):
+            if any("Skipped as empty" in text for text in reading.notes + reading.warnings):
                 expected = table.filter(
                     [any(x is not None for x in row.values()) for row in table.to_pylist()]
                 )

@@ -187,7 +187,7 @@ def read_numbers(
     if rounded := rounded_cell(texts, values):
         reason = f"{quoted(rounded)} has more digits than a number can hold"
         if (is_large := abs(float(rounded)) >= _LARGE) and not is_forced:
-            raise CodesError(f"{reason}. {_SET_TYPE}")
+            raise NotNumbersError(f"{reason}. Set the column type to text, decimal or number")
         if is_large or not is_forced:
             advice = "To keep them, set the column type to text or decimal"
             advice += "" if is_forced else "; to accept this, set it to number"
