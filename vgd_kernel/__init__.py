@@ -18,8 +18,8 @@ _CORE_NAMES = {
     "Flow": "vgd_kernel.notebook.flow",
     "LiveRun": "vgd_kernel.notebook.live_run",
     "connect": "vgd_kernel.notebook.server",
-    "expr": "vgd_kernel.model.builder.messages",
-    "msg": "vgd_kernel.model.builder.messages",
+    "expr": "vgd_kernel.toolkit.builder.messages",
+    "msg": "vgd_kernel.toolkit.builder.messages",
     "node": "vgd_kernel.notebook.node_types",
 }
 
@@ -43,7 +43,7 @@ def __getattr__(name: str) -> Any:
     module = _CORE_NAMES.get(name) or _public_names().get(name)
     if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from vgd_kernel.model.python.garbage import without_collector
+    from vgd_kernel.toolkit.python.garbage import without_collector
 
     with without_collector():
         return getattr(importlib.import_module(module), name)

@@ -22,12 +22,12 @@ from vgd_kernel.features.jobs.notebook.secret import secret as secret
 from vgd_kernel.features.mesh.notebook import mesh as mesh
 from vgd_kernel.features.serving.notebook import ModelRegistry as ModelRegistry
 from vgd_kernel.features.tables.columns import col as col
-from vgd_kernel.model.builder.messages import expr as expr
-from vgd_kernel.model.builder.messages import msg as msg
 from vgd_kernel.notebook.flow import Flow as Flow
 from vgd_kernel.notebook.live_run import LiveRun as LiveRun
 from vgd_kernel.notebook.node_types import node as node
 from vgd_kernel.notebook.server import connect as connect
+from vgd_kernel.toolkit.builder.messages import expr as expr
+from vgd_kernel.toolkit.builder.messages import msg as msg
 
 __version__: str
 

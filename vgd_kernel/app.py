@@ -20,10 +20,7 @@ from vgd_kernel.feature import parts
 from vgd_kernel.model.checks.validation import check, refuse
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.js.fast_path import differences
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry, installed
-from vgd_kernel.model.security.confinement import TRUSTED
 from vgd_kernel.services.confinement.config import Place
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.contexts import ContextStores, FilePersister
@@ -39,6 +36,9 @@ from vgd_kernel.settings import (
     state_folder,
     whole_environment,
 )
+from vgd_kernel.toolkit.js.fast_path import differences
+from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.security.confinement import TRUSTED
 
 if TYPE_CHECKING:
     from vgd_kernel.services.moves import Move

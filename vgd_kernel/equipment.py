@@ -11,10 +11,6 @@ from typing import Any
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
 from vgd_kernel.feature import parts
-from vgd_kernel.model.js.sidecar import Sidecars
-from vgd_kernel.model.python.garbage import without_collector
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.security.confinement import Policy, Sandboxes, listed
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -40,6 +36,10 @@ from vgd_kernel.settings import (
     user_state_folder,
     whole_environment,
 )
+from vgd_kernel.toolkit.js.sidecar import Sidecars
+from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes, listed
 
 
 @cache

@@ -12,7 +12,7 @@ from typing import Any, Literal, TypeAlias, TypedDict
 from pandas import DataFrame
 
 from vgd_kernel.features.tables.columns import Column, SortKey
-from vgd_kernel.model.builder.messages import Change, MessageExpression, Property
+from vgd_kernel.toolkit.builder.messages import Change, MessageExpression, Property
 from vgd_kernel.notebook.node_ref import NodeRef
 
 Nodes: TypeAlias = NodeRef | str | Sequence[NodeRef | str | Callable[..., Any]]

@@ -19,7 +19,6 @@ from pydantic import BaseModel, ConfigDict, Field, SecretStr, ValidationError, c
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.feature import parts, unique
 from vgd_kernel.model.errors import PlatformError, wanted
-from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.confinement.config import SandboxSettings
@@ -34,6 +33,7 @@ from vgd_kernel.services.store.config import StoreSettings
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.system.host import reload_time_zone, state_home
 from vgd_kernel.system.host import whole_environment as whole_environment
+from vgd_kernel.toolkit.security.confinement import listed
 
 FILE = "vgd.toml"
 SERVER_FOLDER_VARIABLE = "VGD_SERVER_FOLDER"

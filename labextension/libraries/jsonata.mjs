@@ -1,4 +1,4 @@
-// Runs jsonata.js in an isolate, for `vgd_kernel/model/js/jsonata_reference.py`.
+// Runs jsonata.js in an isolate, for `vgd_kernel/toolkit/js/jsonata_reference.py`.
 import jsonata from 'jsonata';
 
 const host = globalThis.__host;

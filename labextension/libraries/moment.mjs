@@ -1,4 +1,4 @@
-// Exposes moment with its time zones and locales to `vgd_kernel/model/js/libraries.py`. Calls are
+// Exposes moment with its time zones and locales to `vgd_kernel/toolkit/js/libraries.py`. Calls are
 // stateless: a moment is sent as `{moment: state}`, another value as `{value}`, undefined as `{}`.
 import moment from 'moment-timezone';
 import 'moment/min/locales.js';

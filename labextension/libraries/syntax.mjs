@@ -1,4 +1,4 @@
-// Exposes acorn to `vgd_kernel/model/js/context_writes.py`, which reads its ESTree syntax tree.
+// Exposes acorn to `vgd_kernel/toolkit/js/context_writes.py`, which reads its ESTree syntax tree.
 import { parse } from 'acorn';
 
 const withoutBigInts = (_, value) => (typeof value === 'bigint' ? Number(value) : value);

@@ -1,4 +1,4 @@
-// Exposes js-yaml to `vgd_kernel/model/js/libraries.py`.
+// Exposes js-yaml to `vgd_kernel/toolkit/js/libraries.py`.
 import { load } from 'js-yaml';
 
 const isScalar = value =>

@@ -3,7 +3,7 @@
 from typing import Any
 
 import vgd_kernel._moved_modules  # noqa: F401 - finds old paths, such as vgd_server.hub
-from vgd_kernel.model.python.garbage import without_collector
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 
 def _jupyter_server_extension_points() -> list[dict[str, Any]]:

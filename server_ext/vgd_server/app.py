@@ -15,7 +15,6 @@ from traitlets import Unicode
 
 from vgd_kernel.feature import extended
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.telemetry.logs import json_handler, log_deployments
 from vgd_kernel.settings import (
     Settings,
@@ -24,6 +23,7 @@ from vgd_kernel.settings import (
     whole_environment,
 )
 from vgd_kernel.system.patches import isolate_tls_errors
+from vgd_kernel.toolkit.python.garbage import without_collector
 from vgd_server.file_intake import FileIntake
 from vgd_server.forwarding import Forwarder
 from vgd_server.headless_app import HeadlessApp

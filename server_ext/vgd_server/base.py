@@ -20,9 +20,9 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.rights import PERMISSIONS
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.units.times import parse_duration
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.units.times import parse_duration
+from vgd_kernel.toolkit.values.well_formed import well_formed
 from vgd_server.forwarding import ROOT_HEADER
 from vgd_server.hooks import hooks
 from vgd_server.people import has_token, person_of

@@ -31,17 +31,17 @@ from tornado.websocket import WebSocketHandler
 
 from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.security.hidden_text import Hidden, is_ordinary, replaced, root_of, rule_of
-from vgd_kernel.model.security.hidden_values import (
+from vgd_kernel.services.inspection import describe
+from vgd_kernel.toolkit.security.hidden_text import Hidden, is_ordinary, replaced, root_of, rule_of
+from vgd_kernel.toolkit.security.hidden_values import (
     DATA,
     can_hold_data,
     hidden_values,
     map_values,
     masked_value,
 )
-from vgd_kernel.model.security.recognition import is_secret_name
-from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
-from vgd_kernel.services.inspection import describe
+from vgd_kernel.toolkit.security.recognition import is_secret_name
+from vgd_kernel.toolkit.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import hooks
 from vgd_server.people import person_of

@@ -19,9 +19,9 @@ from vgd_server.routes import templates
 
 from vgd_kernel import Flow
 from vgd_kernel.model import errors, installed
-from vgd_kernel.model.builder.parameters import ANNOTATIONS
-from vgd_kernel.model.builder.step_parameters import STEP_PARAMETERS
 from vgd_kernel.notebook.node_methods import method_names, signature_in
+from vgd_kernel.toolkit.builder.parameters import ANNOTATIONS
+from vgd_kernel.toolkit.builder.step_parameters import STEP_PARAMETERS
 
 pytestmark = pytest.mark.exhaustive
 

@@ -63,7 +63,7 @@ class Greet(Node):
         return lambda msg: ctx.send({**msg, "payload": greeter.greet(msg["payload"])})
 """,
     "metrics.py": """
-from vgd_kernel.model.telemetry.metric import Metric
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 METRICS = (Metric("vgd_greeters", "gauge", "", (), "How many greet."),)
 """,

@@ -25,10 +25,10 @@ MECHANISMS = [
         (),
     ),
     (
-        "model.units.times",
+        "toolkit.units.times",
         r'"(h|hr|hours?)": 3_?600\b|\(3_?600, "h|\("h(ours?)?", 3_?600',
         # Node-RED's fields have a fixed choice of units; InfluxDB's are precisions in nanoseconds
-        ("model/units/times.py", "function/delay.py", "function/trigger.py", "influx.py"),
+        ("toolkit/units/times.py", "function/delay.py", "function/trigger.py", "influx.py"),
     ),
     (
         "system.process",

@@ -115,8 +115,8 @@ def test_an_old_path_has_the_names_that_it_had():
     from vgd_kernel.notebook.desk import Desk
 
     from vgd_kernel.model.fields import doubt, field_warning
-    from vgd_kernel.model.python.libraries import import_in_background
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
+    from vgd_kernel.toolkit.python.libraries import import_in_background
 
     assert (load_beside, Desk, doubt) == (import_in_background, CanvasBackend, field_warning)
 

@@ -7,9 +7,9 @@ from pathlib import Path
 import pytest
 from atomic_patterns import ADVICE, MAY_BE_ATOMIC, is_atomic, violations
 
-from vgd_kernel.model.js.regex import compile_regex
-from vgd_kernel.model.python.patterns import compile_pattern
 from vgd_kernel.services.network.routes import compile_route
+from vgd_kernel.toolkit.js.regex import compile_regex
+from vgd_kernel.toolkit.python.patterns import compile_pattern
 
 ROOT = Path(__file__).parents[2]
 RAW_STRING = re.compile(rb"""\b(?:r[bf]?|[bf]r)["']""")

@@ -9,10 +9,10 @@ import cloudpickle
 import pytest
 
 from vgd_kernel.model import ByField, Label
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime import folders
-from vgd_kernel.model.units import cron
 from vgd_kernel.services.heavy.heavy import _packed
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime import folders
+from vgd_kernel.toolkit.units import cron
 
 ADDRESSES = {
     "app": "deliver_here",

@@ -10,8 +10,8 @@ from servers import VGD, Served
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import UnknownNodeError
-from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.model.registry import NodePackages, Registry, builtin_packages
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 FAULTS = """
 import sys

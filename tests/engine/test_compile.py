@@ -4,7 +4,7 @@ import pytest
 
 from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 
 def plan(registry, entries, process=None):

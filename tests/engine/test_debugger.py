@@ -5,8 +5,8 @@ import asyncio
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
-from vgd_kernel.model.telemetry.events import BreakpointHit, to_records
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import BreakpointHit, to_records
 
 pytestmark = pytest.mark.asyncio
 

@@ -7,8 +7,8 @@ import pytest
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, NodeSpec
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError
-from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 pytestmark = pytest.mark.asyncio
 TAB = {"id": "tab", "type": "tab", "label": ""}

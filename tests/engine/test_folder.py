@@ -18,8 +18,8 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.folder import ANY_ACCESS, APPENDING, READING, RunFolder
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, function_node, installed
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
 from vgd_kernel.system import thread_directory
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 

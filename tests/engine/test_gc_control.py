@@ -11,7 +11,7 @@ from vgd_kernel.engine.lifecycle.gc_control import (
     YOUNG_OBJECTS,
     GcController,
 )
-from vgd_kernel.model.python.garbage import without_collector
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 
 class Cycle:

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.engine.state.change_tracker import HeldLog, pieces_of
-from vgd_kernel.model.runtime.buffering import Backlog
+from vgd_kernel.toolkit.runtime.buffering import Backlog
 
 STEPS = st.tuples(
     st.sampled_from(["add", "add", "take", "front", "pick", "look", "fail"]), st.integers(0, 9)

@@ -10,10 +10,10 @@ from vgd_kernel.engine.debugging.hooks import Hooks
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.runtime.hooks import HOOKS
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.javascript import MiniRacerFactory
+from vgd_kernel.toolkit.runtime.hooks import HOOKS
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

@@ -6,7 +6,7 @@ import pytest
 
 from vgd_kernel.engine.delivery.limits import Limits
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

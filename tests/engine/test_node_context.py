@@ -7,8 +7,8 @@ import pytest
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.services import NotebookRunner
-from vgd_kernel.model.telemetry.events import DebugMessage, Displayed, LogRecord
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Displayed, LogRecord
 
 pytestmark = pytest.mark.asyncio
 

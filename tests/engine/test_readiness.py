@@ -9,8 +9,8 @@ import pytest
 
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import Context, FlowDocument, Node, NodeSpec, installed
-from vgd_kernel.model.telemetry.faults import START_LIMIT_S
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.faults import START_LIMIT_S
 
 pytestmark = pytest.mark.asyncio
 

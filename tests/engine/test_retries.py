@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from vgd_kernel.model.telemetry.events import LogRecord, StatusChanged
+from vgd_kernel.toolkit.telemetry.events import LogRecord, StatusChanged
 
 pytestmark = pytest.mark.asyncio
 

@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.engine.reporting.routing import MAX_CATCHES
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

@@ -9,7 +9,7 @@ import pytest
 from vgd_kernel.engine import NodeCounters, RunOptions, start
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

@@ -6,7 +6,7 @@ import threading
 import pytest
 
 from vgd_kernel.engine.lifecycle import shutdown
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

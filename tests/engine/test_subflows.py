@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

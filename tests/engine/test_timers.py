@@ -8,8 +8,8 @@ from waiting import until
 
 from vgd_kernel.engine.scheduling.ports import Inbox
 from vgd_kernel.engine.scheduling.timers import Timers, run_timer
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

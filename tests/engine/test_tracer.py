@@ -8,10 +8,10 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.engine.reporting.tracer import AWAKE_S, FOLLOWED_PER_S
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
-from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 pytestmark = pytest.mark.asyncio
 

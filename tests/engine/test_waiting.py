@@ -7,7 +7,7 @@ import pytest
 
 from vgd_kernel.model import FlowDocument, Node, NodeSpec
 from vgd_kernel.model.checks.validation import check
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

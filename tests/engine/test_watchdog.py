@@ -12,7 +12,7 @@ import pytest
 
 from vgd_kernel.engine.scheduling.watchdog import Interrupted, Watch
 from vgd_kernel.model.errors import NodeTimeoutError
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

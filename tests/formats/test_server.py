@@ -34,11 +34,11 @@ from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
 from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.upgrades.service import Upgrades
 from vgd_kernel.model import installed
-from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.store import Store
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 

@@ -14,11 +14,11 @@ from vgd_kernel.engine.execution.sandbox_guard import guard_for
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.nodered.runtime.files import FlowsLock, ServedElsewhereError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.network.http_server import bind
 from vgd_kernel.system import files, process
 from vgd_kernel.system.clock import utc_datetime
 from vgd_kernel.system.paths import split_command
+from vgd_kernel.toolkit.security.confinement import Policy
 
 TEXT = "Łódź 東京"
 

@@ -19,7 +19,7 @@ from pathlib import Path
 import pytest
 from environments import ROOT, call
 
-from vgd_kernel.model.python.libraries import install_command
+from vgd_kernel.toolkit.python.libraries import install_command
 
 DEPLOY = ROOT / "server_ext/deploy"
 STORAGE = """\

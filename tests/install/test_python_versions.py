@@ -26,7 +26,7 @@ def test_the_main_job_runs(version, wheel, constraints, tmp_path):
     )  # fmt: skip
     install(home / "bin", "--only-binary", ":all:", "-c", constraints, wheel)
     run_main_job([home / "bin/python"], tmp_path)
-    code = "from vgd_kernel.model.js.jsonata import *; print(compile_jsonata('a * 2')({'a': 21}))"
+    code = "from vgd_kernel.toolkit.js.jsonata import *; print(compile_jsonata('a * 2')({'a': 21}))"
     assert call(home / "bin/python", "-c", code, cwd=tmp_path) == "42\n"
     install(home / "bin", "-c", constraints, "apsw")  # one of the patches is for it
     run_tests(home / "bin", INTROSPECTION_TESTS)

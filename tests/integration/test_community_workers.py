@@ -15,9 +15,9 @@ from waiting import until
 from vgd_kernel.cli.main import main
 from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model import registry
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.integration
 

@@ -6,7 +6,7 @@ from processes import VGD, whole_lines
 from waiting import until
 
 from vgd_kernel.features.deployments.lease import LEASE_CHECK_S, LEASE_S
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 # It adds network interfaces, which makes a Chromium that runs beside it abort its requests.
 pytestmark = [

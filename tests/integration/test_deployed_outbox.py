@@ -6,7 +6,7 @@ from servers import run_platform
 from waiting import until
 
 from vgd_kernel.features.kubernetes.operator.scaling import after_outboxes
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

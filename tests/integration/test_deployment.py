@@ -13,10 +13,10 @@ from vgd_kernel.engine.state.change_tracker import RANKS
 from vgd_kernel.features.deployments.control import scaling
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.services.cluster.card import read_cards
 from vgd_kernel.services.cluster.dask_import import import_distributed
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

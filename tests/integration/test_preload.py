@@ -9,7 +9,7 @@ from patience import PATIENCE_S
 from servers import start_platform
 from waiting import until
 
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

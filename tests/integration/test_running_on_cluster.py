@@ -23,11 +23,11 @@ from vgd_kernel.features.jobs.running.on_worker import deliver_here
 from vgd_kernel.features.jobs.running.orders import Order
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.heavy import cluster_tasks
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -7,8 +7,8 @@ import pytest
 from patience import PATIENCE_S
 from waiting import until
 
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.security.authority import Authority
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio, pytest.mark.usefixtures("no_leak")]
 

@@ -1,6 +1,6 @@
 import pytest
 
-from vgd_kernel.model.python.cell_names import names_of
+from vgd_kernel.toolkit.python.cell_names import names_of
 
 
 @pytest.mark.parametrize(

@@ -5,7 +5,13 @@ from contextlib import suppress
 import pytest
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.circuits import LIST, MAX_TARGETS, SWITCH, CircuitOpenError, Circuits
+from vgd_kernel.toolkit.runtime.circuits import (
+    LIST,
+    MAX_TARGETS,
+    SWITCH,
+    CircuitOpenError,
+    Circuits,
+)
 
 
 class Node:

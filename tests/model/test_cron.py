@@ -11,7 +11,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.units.cron import next_time, read_cron
+from vgd_kernel.toolkit.units.cron import next_time, read_cron
 
 BERLIN = ZoneInfo("Europe/Berlin")
 

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.message import clone
+from vgd_kernel.toolkit.js.kinds import ErrorValue
 
 
 def test_a_copy_of_an_error_is_an_error() -> None:

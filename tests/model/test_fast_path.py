@@ -4,7 +4,7 @@ import pytest
 from nodered import flow_files
 from nodered.function_bodies import ORDINARY
 
-from vgd_kernel.model.js.fast_path import Analysis, differences, restart_losses
+from vgd_kernel.toolkit.js.fast_path import Analysis, differences, restart_losses
 
 LOAD = {"type": "change", "rules": [{"t": "set", "p": "m", "pt": "msg", "to": "m", "tot": "flow"}]}
 NESTED = {"type": "change", "rules": [{"t": "set", "p": "m.n", "to": "1", "tot": "num"}]}

@@ -11,9 +11,9 @@ from vgd_kernel import Flow
 from vgd_kernel import node as vgd_node
 from vgd_kernel.model import function_node, installed
 from vgd_kernel.model.catalog.palette import describe
-from vgd_kernel.model.python import signatures
 from vgd_kernel.model.registry import node_classes
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.python import signatures
 
 
 @function_node(label="Scale it", tags=["times"])

@@ -16,7 +16,7 @@ from plain_values import PLAIN, typed_everywhere
 from vgd_server.viewers import HiddenFileError, Mask
 
 from vgd_kernel.features.hub.extension import code_in, steps_of
-from vgd_kernel.model.security.hidden_values import likely_secrets, map_values, masked_value
+from vgd_kernel.toolkit.security.hidden_values import likely_secrets, map_values, masked_value
 
 pytestmark = pytest.mark.exhaustive
 

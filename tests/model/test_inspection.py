@@ -9,9 +9,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.js import inspection
-from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue, ObjectValue
+from vgd_kernel.toolkit.js import inspection
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.js.kinds import ArrayValue, ErrorValue, ObjectValue
 
 
 @pytest.mark.parametrize(

@@ -6,12 +6,12 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.kinds import BigInt, FunctionValue, ObjectValue, SymbolValue
-from vgd_kernel.model.js.values import to_json_text, to_text, type_name
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.values.preview import preview
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.js.kinds import BigInt, FunctionValue, ObjectValue, SymbolValue
+from vgd_kernel.toolkit.js.values import to_json_text, to_text, type_name
+from vgd_kernel.toolkit.values.preview import preview
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 
 def held(kind: str, *items: Any) -> ObjectValue:

@@ -7,8 +7,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js import regex
-from vgd_kernel.model.js.regex import compile_regex, replacer
+from vgd_kernel.toolkit.js import regex
+from vgd_kernel.toolkit.js.regex import compile_regex, replacer
 
 
 @pytest.mark.parametrize(

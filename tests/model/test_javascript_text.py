@@ -5,7 +5,7 @@ from __future__ import annotations
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js.text import code_units, from_code_units
+from vgd_kernel.toolkit.js.text import code_units, from_code_units
 
 
 @given(st.text())

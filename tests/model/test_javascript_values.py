@@ -10,7 +10,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.js import values as js
+from vgd_kernel.toolkit.js import values as js
 
 MOMENT = datetime.datetime(2026, 1, 2, 3, 4, 5, 678000, tzinfo=datetime.UTC)
 

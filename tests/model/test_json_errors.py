@@ -7,8 +7,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js import json_errors
-from vgd_kernel.model.js.json_errors import json_error
+from vgd_kernel.toolkit.js import json_errors
+from vgd_kernel.toolkit.js.json_errors import json_error
 
 
 def _at(position: int) -> str:

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js import values
-from vgd_kernel.model.js.values import MAX_LEVELS, quick_json
+from vgd_kernel.toolkit.js import values
+from vgd_kernel.toolkit.js.values import MAX_LEVELS, quick_json
 
 LEAVES = st.none() | st.booleans() | st.integers() | st.floats() | st.text() | st.binary()
 VALUES = st.recursive(

@@ -5,9 +5,9 @@ import doctest
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js import jsonata_errors, jsonata_rewriting
-from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.js import jsonata_errors, jsonata_rewriting
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
 @pytest.mark.parametrize(

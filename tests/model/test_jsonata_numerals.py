@@ -3,7 +3,7 @@
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
 def test_what_is_no_number_for_jsonata_js_is_an_error():

@@ -9,8 +9,8 @@ import pytest
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js import jsonata_rewriting
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js import jsonata_rewriting
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
 @pytest.mark.parametrize(

@@ -9,7 +9,7 @@ import pytest
 from fallbacks import use_reference_jsonata
 
 from vgd_kernel import Flow, expr
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
 @pytest.fixture(autouse=True, params=["native", "reference"])

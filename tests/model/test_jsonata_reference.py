@@ -9,7 +9,7 @@ from fallbacks import use_reference_jsonata
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 
 @pytest.fixture(autouse=True)
@@ -35,9 +35,9 @@ def test_threads_share_an_expression():
     "text", ["($f := function() { $f() }; $f())", "$match($pad('', 60, 'a'), /(a+)+b/)"]
 )
 def test_an_endless_expression_is_stopped_and_the_next_one_works(text, monkeypatch):
-    monkeypatch.setattr("vgd_kernel.model.js.jsonata.TIMEOUT_MS", 50)
+    monkeypatch.setattr("vgd_kernel.toolkit.js.jsonata.TIMEOUT_MS", 50)
     endless = compile_jsonata(text)
-    monkeypatch.setattr("vgd_kernel.model.js.jsonata_reference._GRACE_S", 0.1)
+    monkeypatch.setattr("vgd_kernel.toolkit.js.jsonata_reference._GRACE_S", 0.1)
     with pytest.raises(ExpressionError, match="Evaluation timeout after 50 milliseconds"):
         endless({})
     monkeypatch.undo()

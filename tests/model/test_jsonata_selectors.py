@@ -9,9 +9,9 @@ import numpy as np
 import pytest
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js import jsonata_selectors
-from vgd_kernel.model.js.jsonata import _compiled_by_reference, compile_jsonata
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js import jsonata_selectors
+from vgd_kernel.toolkit.js.jsonata import _compiled_by_reference, compile_jsonata
 
 pytestmark = pytest.mark.exhaustive
 

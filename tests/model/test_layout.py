@@ -8,9 +8,9 @@ from pathlib import Path
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.convert.picture_layout import tidy_places
 from vgd_kernel.model.document.geometry import node_height, node_width, port_share
 from vgd_kernel.model.document.layout import FIRST_X, PICTURE_Y, STEP_X, STEP_Y, free_spot, place
+from vgd_kernel.toolkit.convert.picture_layout import tidy_places
 
 
 def node(id: str, *targets: str, **fields: object) -> dict[str, object]:

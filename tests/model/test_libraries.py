@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from vgd_kernel.model.python.libraries import import_in_background
+from vgd_kernel.toolkit.python.libraries import import_in_background
 
 STARTED = """
 import os, threading
@@ -27,7 +27,7 @@ def test_a_dataframe_node_loads_its_library_beside_the_flows():
 
 ON_SHORT_THREADS = """
 import threading
-from vgd_kernel.model.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 expressions = []
 def evaluate():
     expressions.append(compile_jsonata("$sum(a)"))

@@ -9,9 +9,9 @@ import pandas as pd
 import pytest
 from vgd_server.viewers import HiddenFileError, Mask, StoredSecret
 
-from vgd_kernel.model.security.hidden_values import DATA
-from vgd_kernel.model.values.preview import preview
 from vgd_kernel.services.inspection.table_view import TableView
+from vgd_kernel.toolkit.security.hidden_values import DATA
+from vgd_kernel.toolkit.values.preview import preview
 
 GENE, KEY, RANDOM = "ENSG00000139618", "Xk92jdLw0q", "1BxiMVs0XRA5nFMdKvBdBZjgmUUqptlbs74Og"
 

@@ -12,8 +12,8 @@ import pytest
 
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import UNDEFINED, clone
-from vgd_kernel.model.telemetry.events import DebugMessage, to_records
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, to_records
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 
 def test_a_clone_shares_no_container_with_the_original() -> None:

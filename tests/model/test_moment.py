@@ -6,9 +6,9 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model.js import jsonata_errors, jsonata_rewriting
-from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.js import jsonata_errors, jsonata_rewriting
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 LEAP_DAY = '$moment("2024-02-29T13:05:09.123Z")'
 

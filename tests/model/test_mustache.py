@@ -9,8 +9,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.mustache import compile_template
 
 MESSAGE: dict[str, Any] = {
     "n": 7, "big": 2**60, "half": 1.5, "whole": 2.0, "text": "a b", "html": "<&'>", "no": None,

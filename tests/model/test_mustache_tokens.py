@@ -5,7 +5,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.mustache import tokenize
+from vgd_kernel.toolkit.js.mustache import tokenize
 
 
 @pytest.mark.parametrize(

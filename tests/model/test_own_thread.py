@@ -3,7 +3,7 @@ from __future__ import annotations
 import threading
 import weakref
 
-from vgd_kernel.model.js.jsonata import ThreadOwned
+from vgd_kernel.toolkit.js.jsonata import ThreadOwned
 
 
 class Thing:

@@ -9,8 +9,8 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED, clone_value
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.paths import Reference
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.paths import Reference
 
 GOOD: list[tuple[str, tuple[Any, ...]]] = [
     ("a", ("a",)),

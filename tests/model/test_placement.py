@@ -3,10 +3,10 @@
 import pytest
 
 from vgd_kernel.model.checks.validation import check, refuse
-from vgd_kernel.model.distribution.placement import Placement, check_placements, placement_of
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.toolkit.distribution.placement import Placement, check_placements, placement_of
 
 
 def tab(id="t", **placement):

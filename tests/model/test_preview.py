@@ -8,7 +8,7 @@ import pandas as pd
 import pytest
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.values.preview import DEEPEST, LONGEST_TEXT, preview, with_null_cells
+from vgd_kernel.toolkit.values.preview import DEEPEST, LONGEST_TEXT, preview, with_null_cells
 
 
 @pytest.mark.parametrize("value", [None, True, 3, 2.5, "text", [], {}, {"a": [1, {"b": None}]}])

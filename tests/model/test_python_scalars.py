@@ -8,10 +8,10 @@ from uuid import UUID
 
 import pytest
 
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.nodes.parser.json import Json
 from vgd_kernel.services import typed_json
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 ID = "00000000-0000-0000-0000-000000000007"
 LONG = "12345678901234567890.12"

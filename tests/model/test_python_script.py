@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model import installed
-from vgd_kernel.model.convert.python_script import python_script
 from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import config_references
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.toolkit.convert.python_script import python_script
 
 pytestmark = pytest.mark.exhaustive
 

@@ -5,7 +5,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def test_an_interrupted_parse_is_retried():

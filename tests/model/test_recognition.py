@@ -13,10 +13,10 @@ import pytest
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.flow import strings_in
-from vgd_kernel.model.security.literal_secrets import literals_in
-from vgd_kernel.model.security.recognition import is_secret, secret_values
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.starters import starters
+from vgd_kernel.toolkit.security.literal_secrets import literals_in
+from vgd_kernel.toolkit.security.recognition import is_secret, secret_values
 
 ROOT = Path(__file__).parents[2]
 

@@ -8,11 +8,11 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.model import installed
-from vgd_kernel.model.js.json_errors import json_error
-from vgd_kernel.model.security import redaction
-from vgd_kernel.model.security.redaction import conceal, redact
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
-from vgd_kernel.model.values.preview import preview
+from vgd_kernel.toolkit.js.json_errors import json_error
+from vgd_kernel.toolkit.security import redaction
+from vgd_kernel.toolkit.security.redaction import conceal, redact
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord, StatusChanged
+from vgd_kernel.toolkit.values.preview import preview
 
 SECRET = "Blåhaj#2026"
 

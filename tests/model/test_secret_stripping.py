@@ -5,7 +5,7 @@ import json
 import pytest
 
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.secret_stripping import with_secrets, without_secrets
+from vgd_kernel.toolkit.security.secret_stripping import with_secrets, without_secrets
 
 SECRET = 'hunter2-"ü"'
 

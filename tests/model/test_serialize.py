@@ -5,9 +5,9 @@ import math
 
 import pytest
 
-from vgd_kernel.model.telemetry.events import DebugMessage
-from vgd_kernel.model.values.preview import preview
-from vgd_kernel.model.values.serialize import from_jsonable, to_jsonable, to_line
+from vgd_kernel.toolkit.telemetry.events import DebugMessage
+from vgd_kernel.toolkit.values.preview import preview
+from vgd_kernel.toolkit.values.serialize import from_jsonable, to_jsonable, to_line
 
 NAN, INFINITY = {"$vgd": "number", "text": "NaN"}, {"$vgd": "number", "text": "Infinity"}
 

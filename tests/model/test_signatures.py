@@ -1,8 +1,8 @@
 import sys
 
 from vgd_kernel.model import function_node
-from vgd_kernel.model.builder.parameters import rows_of
 from vgd_kernel.nodes.function.function import Library
+from vgd_kernel.toolkit.builder.parameters import rows_of
 
 
 def test_annotations_of_a_node_may_name_what_is_not_imported():

@@ -2,8 +2,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.convert.snippet import PREFIX, from_snippet, to_snippet
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.toolkit.convert.snippet import PREFIX, from_snippet, to_snippet
 
 ENTRIES = [
     {"id": "t", "type": "tab", "label": "Straße"},

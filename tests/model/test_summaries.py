@@ -11,8 +11,8 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.catalog.summaries import node_lines, node_summary
-from vgd_kernel.model.convert.svg import draw
-from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.toolkit.convert.svg import draw
+from vgd_kernel.toolkit.security.redaction import conceal
 
 FILE = Path(__file__).parents[1] / "web/fixtures/summaries.json"
 SHARED = json.loads(FILE.read_text("utf-8"))

@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model import FlowDocument, Registry, installed
-from vgd_kernel.model.convert.svg import draw
+from vgd_kernel.toolkit.convert.svg import draw
 
 SVG = "{http://www.w3.org/2000/svg}"
 

@@ -8,8 +8,8 @@ import pytest
 from private_authority import server_context
 
 from vgd_kernel.features.deployments.uplink.dialer import _secure
-from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.system.http import httpx_tls
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 
 def shake_hands(client: ssl.SSLContext, server: ssl.SSLContext) -> None:

@@ -28,11 +28,11 @@ from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.registry import NodePackages, builtin_packages, has_type
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.security.confinement_rules import refused_nodes
 from vgd_kernel.services.cluster.card import CAPABILITIES, WorkerCard
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.services.starters import starters
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.confinement_rules import refused_nodes
 
 NODE = '''
 from vgd_kernel.model import function_node

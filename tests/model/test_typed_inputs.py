@@ -11,10 +11,10 @@ from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.js.values import in_order, to_number
-from vgd_kernel.model.values import typed_inputs
-from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.js.values import in_order, to_number
+from vgd_kernel.toolkit.values import typed_inputs
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 
 @pytest.mark.parametrize(

@@ -4,8 +4,8 @@ import json
 
 import pytest
 
-from vgd_kernel.model.js.values import to_json_text
-from vgd_kernel.model.values.well_formed import to_utf8, well_formed
+from vgd_kernel.toolkit.js.values import to_json_text
+from vgd_kernel.toolkit.values.well_formed import to_utf8, well_formed
 
 
 @pytest.mark.parametrize(

@@ -9,8 +9,8 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.libraries import yaml_reader
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.js.libraries import yaml_reader
 
 parse_yaml = yaml_reader(FakeContext())
 

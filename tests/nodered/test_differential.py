@@ -16,9 +16,9 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import NodeRedDemand, NodeRedRuntime
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.settings import Settings, process_environment
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 RECORDED = Path(__file__).with_name("differential.json")
 SEEDS = range(108)

@@ -13,8 +13,8 @@ from tests.nodes.bursts import IN_V8, Flow, plain_flows, shared_flows
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.model.telemetry.events import DebugMessage, Event
 from vgd_kernel.services.javascript import MiniRacerFactory
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event
 
 pytestmark = pytest.mark.integration
 

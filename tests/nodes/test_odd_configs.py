@@ -13,8 +13,8 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.checks.validation import check
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
 
 pytestmark = pytest.mark.integration
 

@@ -178,6 +178,6 @@ class Canvas(FlowDocument):
 
 @cache
 def _defaults(cls):
-    from vgd_kernel.model.builder.signatures import signature_of
+    from vgd_kernel.toolkit.builder.signatures import signature_of
 
     return signature_of(cls).defaults

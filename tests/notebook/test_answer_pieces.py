@@ -10,9 +10,9 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.model import Node, NodeSpec, config_field, installed
 from vgd_kernel.model.errors import CallError, FlowError
-from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.services.inspection import Questions, choice_questions
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 
 class Spell(NodeWithCredentials):

@@ -16,8 +16,8 @@ import pytest
 
 from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.telemetry.events import Displayed
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.toolkit.telemetry.events import Displayed
 
 CELLS = [
     ("markdown", None, "# Sales"),

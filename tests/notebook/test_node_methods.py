@@ -19,10 +19,10 @@ import vgd_kernel as vgd
 from vgd_kernel import Flow, col, expr, msg
 from vgd_kernel.features.jobs.notebook.job import trigger_of
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, methods
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.nodes.function.switch import Operator
+from vgd_kernel.toolkit.builder.names import FLOW_ATTRIBUTES, methods
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 
 @pytest.fixture(autouse=True)

@@ -18,8 +18,8 @@ from IPython.core.interactiveshell import InteractiveShell
 
 from vgd_kernel import Flow, msg
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.notebook import completion
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 pytestmark = pytest.mark.exhaustive
 

@@ -9,7 +9,7 @@ from vgd_kernel import Flow
 from vgd_kernel.app import start_run
 from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.model.telemetry.events import DebugMessage
+from vgd_kernel.toolkit.telemetry.events import DebugMessage
 
 ROWS = [{"k": "a", "v": 1}]
 

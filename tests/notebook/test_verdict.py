@@ -15,11 +15,11 @@ from vgd_kernel.features.jobs.run_history.stored import StoredRun
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model import Node, NodeSpec, installed
 from vgd_kernel.model.errors import CallError
-from vgd_kernel.model.runtime.append_log import WARNINGS
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.notebook import job_flows
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
+from vgd_kernel.toolkit.runtime.append_log import WARNINGS
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 class Step(Node):

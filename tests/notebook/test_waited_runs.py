@@ -10,8 +10,8 @@ from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import CallError, FlowError, RunFailedError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
+from vgd_kernel.toolkit.security.redaction import conceal
 
 ENDLESS = """
 import pathlib, time

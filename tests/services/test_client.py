@@ -11,8 +11,8 @@ import pytest
 from vgd_kernel.features.deployments.notebook import base_deployment
 from vgd_kernel.features.deployments.notebook.deployment import Deployment
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.services.client import Client
+from vgd_kernel.toolkit.python.environment import BUILDING
 
 
 class Server:

@@ -15,9 +15,9 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services import lossless
+from vgd_kernel.toolkit.js.kinds import ErrorValue
+from vgd_kernel.toolkit.security.redaction import conceal
 
 MOMENT = datetime.datetime(2026, 10, 25, 2, 30, 0, 123456, ZoneInfo("Europe/Berlin"), fold=1)
 DAYS = pd.date_range("2026-03-28", periods=3, tz="Europe/Berlin", name="day")

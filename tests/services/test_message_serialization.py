@@ -11,12 +11,12 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import BigInt, ObjectValue
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.message_serialization import APART_BYTES, Packer, Unpacker, join
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together
+from vgd_kernel.toolkit.js.kinds import BigInt, ObjectValue
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
 DAY = datetime.date(2026, 12, 17)
 FRAME = pd.DataFrame(

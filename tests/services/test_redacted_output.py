@@ -8,8 +8,8 @@ import sys
 
 import pytest
 
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.redacted_output import print_no_secrets, recent_output
+from vgd_kernel.toolkit.security.redaction import conceal
 
 
 def test_prints_have_no_secrets_and_the_stream_outlives_its_guard(

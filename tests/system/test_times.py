@@ -14,8 +14,8 @@ from vgd_kernel.features.jobs.notebook.job import trigger_of
 from vgd_kernel.features.mesh.formatting import seconds_of
 from vgd_kernel.features.monitoring.cli import top
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.units.times import parse_duration
 from vgd_kernel.settings import Settings, read_settings
+from vgd_kernel.toolkit.units.times import parse_duration
 
 NOW = datetime.fromisoformat("2026-03-10 12:00")
 

@@ -12,7 +12,7 @@ import pytest
 
 ADVICE = (
     "Python 3.11.2 mishandles possessive quantifiers and atomic groups. Use a lookahead instead, "
-    "or vgd_kernel.model.python.patterns for a user's pattern."
+    "or vgd_kernel.toolkit.python.patterns for a user's pattern."
 )
 MAY_BE_ATOMIC = re.compile(r"[*+?}]\+|\(\?>")
 """A quick test that saves parsing most patterns."""

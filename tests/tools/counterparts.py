@@ -13,7 +13,7 @@ import uvicorn
 from waiting import wait_until
 
 from vgd_kernel import Flow
-from vgd_kernel.model.telemetry.events import StatusChanged
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 
 @contextlib.contextmanager

@@ -8,7 +8,7 @@ def use_posted_v8(monkeypatch):
 
 
 def use_reference_jsonata(monkeypatch):
-    monkeypatch.setattr("vgd_kernel.model.js.jsonata.has_jsonatapy", lambda: False)
+    monkeypatch.setattr("vgd_kernel.toolkit.js.jsonata.has_jsonatapy", lambda: False)
 
 
 def pytest_configure():

@@ -13,8 +13,8 @@ from vgd_kernel.features.deployments.enrollment import SCHEDULER, join
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import installed
+from vgd_kernel.toolkit.net.http import HttpServer
 
 
 async def main(token: str, names: list[str]) -> None:

@@ -7,8 +7,8 @@ import queue
 from patience import PATIENCE_S
 
 from vgd_kernel import Flow
-from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 """The first question of a process waits for LangChain's import, on a machine that may be busy."""
 

@@ -16,12 +16,12 @@ from pydantic import BaseModel
 import vgd_kernel
 from vgd_kernel import feature
 from vgd_kernel.cli.overview import command_modules
-from vgd_kernel.model.builder.names import attribute_name, methods
-from vgd_kernel.model.builder.parameters import annotation_of
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.registry import Registry, builtin_packages
 from vgd_kernel.notebook.node_methods import declared_parameters
 from vgd_kernel.services.client import Client
+from vgd_kernel.toolkit.builder.names import attribute_name, methods
+from vgd_kernel.toolkit.builder.parameters import annotation_of
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 PACKAGE = Path(__file__).parents[2] / "vgd_kernel"
 
@@ -40,7 +40,7 @@ from typing import Any, Literal, TypeAlias, TypedDict
 from pandas import DataFrame
 
 from vgd_kernel.features.tables.columns import Column, SortKey
-from vgd_kernel.model.builder.messages import Change, MessageExpression, Property
+from vgd_kernel.toolkit.builder.messages import Change, MessageExpression, Property
 from vgd_kernel.notebook.node_ref import NodeRef
 
 Nodes: TypeAlias = NodeRef | str | Sequence[NodeRef | str | Callable[..., Any]]
@@ -177,7 +177,7 @@ def generated():
         "__init__.pyi": _public_names(),
         "assembled.pyi": _assembled(),
         "cli/index.py": _commands(),
-        "model/builder/attributes.py": _attributes(
+        "toolkit/builder/attributes.py": _attributes(
             flow.registry, FLOW_ATTRIBUTES=of_flow, NODE_ATTRIBUTES=of_node
         ),
         "node_stubs.pyi": _node_methods(flow.registry, of_flow, of_node),

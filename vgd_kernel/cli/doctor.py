@@ -14,8 +14,8 @@ from typing import Literal, NamedTuple
 from packaging.requirements import Requirement
 
 from vgd_kernel.feature import features, part_names
-from vgd_kernel.model.python.libraries import install_command, known_remedy
 from vgd_kernel.model.registry import installed
+from vgd_kernel.toolkit.python.libraries import install_command, known_remedy
 
 NAME = "doctor"
 HELP = "check that node types, features and the server extension load in this environment"

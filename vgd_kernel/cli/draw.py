@@ -6,7 +6,7 @@ from pathlib import Path
 
 from vgd_kernel.app import types_for
 from vgd_kernel.cli.files import flow_file, read_flow
-from vgd_kernel.model.convert.svg import draw
+from vgd_kernel.toolkit.convert.svg import draw
 
 NAME = "draw"
 HELP = "render a flow file as SVG"

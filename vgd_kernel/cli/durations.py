@@ -4,7 +4,7 @@ import argparse
 import math
 from functools import partial
 
-from vgd_kernel.model.units.times import parse_duration
+from vgd_kernel.toolkit.units.times import parse_duration
 
 
 def _duration(text: str, unit: str) -> float:

@@ -42,7 +42,7 @@ class _Parser(argparse.ArgumentParser):
 
     def _check_value(self, action: argparse.Action, value: Any) -> None:
         if action.dest == "command" and value not in self.helps:
-            from vgd_kernel.model.builder.names import did_you_mean, nearest
+            from vgd_kernel.toolkit.builder.names import did_you_mean, nearest
 
             names = {module.NAME: module.NAME for module in subcommands()}
             advice = f"{did_you_mean(nearest(value, names))} `vgd --help` lists the commands."

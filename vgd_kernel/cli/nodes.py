@@ -6,9 +6,9 @@ import sys
 
 from vgd_kernel.app import types_for
 from vgd_kernel.model import UNDEFINED, FlowDocument
-from vgd_kernel.model.builder.names import resolve_type
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.toolkit.builder.names import resolve_type
 
 NAME = "nodes"
 HELP = "list the installed node types, or show details for one"

@@ -4,7 +4,7 @@ import argparse
 from collections.abc import Mapping
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.serialize import Numbers
+from vgd_kernel.toolkit.values.serialize import Numbers
 
 
 def read_pair(text: str) -> tuple[str, str]:

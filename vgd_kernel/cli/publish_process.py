@@ -15,8 +15,8 @@ from vgd_kernel.cli.files import read_flow
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
 from vgd_kernel.model.registry import GROUP, NodePackages
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.authoring.review import Finding, review_files, review_metadata, review_type
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 
 def review(unpacked: Path) -> Iterator[Finding]:

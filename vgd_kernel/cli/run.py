@@ -22,11 +22,11 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowSyntaxError, MessageError, Problem, group_by_package
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord
-from vgd_kernel.model.values.serialize import Numbers, to_jsonable, to_line
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.system.signals import on_stop_request
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord
+from vgd_kernel.toolkit.values.serialize import Numbers, to_jsonable, to_line
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 NAME = "run"
 HELP = "run a flow file in this process and print the output of its debug nodes"

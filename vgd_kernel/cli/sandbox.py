@@ -10,10 +10,10 @@ from typing import Any
 from vgd_kernel.cli.remote import server, take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import LEVEL_TEXTS, TRUSTED, Policy
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.layers import level_of, refusal
 from vgd_kernel.settings import read_settings, whole_environment
+from vgd_kernel.toolkit.security.confinement import LEVEL_TEXTS, TRUSTED, Policy
 
 NAME = "sandbox"
 HELP = "show this machine's sandbox level, and view or grant a flow's access"

@@ -47,9 +47,9 @@ from vgd_kernel.engine.folder_modules import (
 )
 from vgd_kernel.engine.shared_modules import LoadedModules, shared_modules
 from vgd_kernel.model.errors import FlowError, Problem
-from vgd_kernel.model.runtime.folders import NO_FOLDER, Access, CallableT, current
 from vgd_kernel.system import patches, posix, thread_directory
 from vgd_kernel.system.host import HAS_PROCFS
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, Access, CallableT, current
 
 ResultT = TypeVar("ResultT")
 

@@ -27,8 +27,8 @@ from types import ModuleType
 from typing import Any
 
 from vgd_kernel.engine.shared_modules import LoadedModules, stamp_of
-from vgd_kernel.model.runtime.folders import NO_FOLDER, current
 from vgd_kernel.system import patches, thread_directory
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, current
 
 _LOADERS = (
     (machinery.ExtensionFileLoader, machinery.EXTENSION_SUFFIXES),

@@ -23,10 +23,10 @@ from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.python.environment import Installation
-from vgd_kernel.model.runtime.folders import Input
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.system import patches, thread_directory
+from vgd_kernel.toolkit.python.environment import Installation
+from vgd_kernel.toolkit.runtime.folders import Input
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 ResultT = TypeVar("ResultT")
 

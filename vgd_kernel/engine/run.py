@@ -78,16 +78,16 @@ from vgd_kernel.model.errors import (
 )
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import GIVEN_KEY, Message, clone
-from vgd_kernel.model.python.environment import Installation
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.context_stores import ContextBackend
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.runtime.hooks import Hook, installed_hooks
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
-from vgd_kernel.model.telemetry.faults import Fault
-from vgd_kernel.model.telemetry.tracing import Tracing
+from vgd_kernel.toolkit.python.environment import Installation
+from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.runtime.context_stores import ContextBackend
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.runtime.hooks import Hook, installed_hooks
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord, StatusChanged
+from vgd_kernel.toolkit.telemetry.faults import Fault
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 _POLL_S = 0.02
 
@@ -99,7 +99,7 @@ class Run:
     """A flow that runs in this process; created by `start`. Use it only on that event loop.
 
     Attributes:
-        hooks: Functions that see each message in transit; see `vgd_kernel.model.runtime.hooks`.
+        hooks: Functions that see each message in transit; see `vgd_kernel.toolkit.runtime.hooks`.
         tracer: Records the paths of sampled messages.
         burst_end: Finds the last messages of a burst.
         meter: Reads the counters for monitoring.
@@ -350,7 +350,7 @@ class Run:
 
         The callback runs before the node, and must clone the message to retain it. With
         ``takes_deferred``, the payload may be a table that is not computed yet
-        (`model.values.deferred`).
+        (`toolkit.values.deferred`).
 
         Raises:
             UnknownNodeError: No such node runs.
@@ -879,7 +879,7 @@ class RunOptions:
         max_queued: The queue limit of all flows together. Above it, the fullest flow's messages
             are dropped, and its node with the longest queue fails.
         lineage: The number of recent message IDs whose origin is remembered (`Run.lineage`).
-        hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.model.runtime.hooks`.
+        hooks: Hook functions by ``NAME`` or ``NAME.LABEL``; see `vgd_kernel.toolkit.runtime.hooks`.
         clock: A virtual clock for tests; defaults to the loop's clock.
         seed: The seed for IDs and random numbers; None makes them unpredictable.
         context_stores: The backend of each store (None for memory); defaults to one memory store.

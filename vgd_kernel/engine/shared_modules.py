@@ -16,9 +16,9 @@ from importlib.util import cache_from_source
 from pathlib import Path
 from types import FunctionType, ModuleType
 
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.system import patches
 from vgd_kernel.system.host import started_at_s
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def stamp_of(file: Path) -> tuple[int, int] | None:

@@ -4,7 +4,8 @@ Node authors import everything they need from this package:
 
     from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 
-The top-level modules define that API. The subpackages group the rest by subject.
+The top-level modules define that API. The subpackages hold documents, their checks and revisions,
+and the catalog of node types. The libraries that nodes use are in `vgd_kernel.toolkit`.
 """
 
 from typing import TYPE_CHECKING

@@ -18,11 +18,11 @@ from collections.abc import (
 from types import TracebackType
 from typing import Any, Literal, Protocol, TypeVar
 
-from vgd_kernel.model.llm.questions import AnswerHandler, People, Question
-from vgd_kernel.model.llm.streaming import Follower, Pieces
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.llm.questions import AnswerHandler, People, Question
+from vgd_kernel.toolkit.llm.streaming import Follower, Pieces
+from vgd_kernel.toolkit.telemetry.events import LogLevel, StatusFill, StatusShape
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 Send = Callable[[Message], None]
 """Sends a message on one port. The first wire gets the object, and the others get clones."""
@@ -72,7 +72,7 @@ class ContextStore(Protocol):
         """Return an awaitable that completes when the last value is committed, or raises.
 
         Returns None for every store except ``replicated``; see
-        `vgd_kernel.model.runtime.context_stores`.
+        `vgd_kernel.toolkit.runtime.context_stores`.
         """
 
     def keys(self, store: str = DEFAULT_STORE) -> list[str]:
@@ -150,7 +150,7 @@ class Cooperation(Protocol):
         """Return a new concurrency limit, for a config node to share among its users."""
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
-        """Start a streamed answer to a message; see `vgd_kernel.model.llm.streaming`.
+        """Start a streamed answer to a message; see `vgd_kernel.toolkit.llm.streaming`.
 
         Args:
             msg: The message to answer.
@@ -234,7 +234,7 @@ class Context(Cooperation, Protocol):
     """The runtime API of a node. Not thread-safe unless stated otherwise.
 
     For slow work, streams and shared resources, see the methods of `Cooperation`. The platform's
-    own nodes also use `vgd_kernel.model.runtime.platform_context`.
+    own nodes also use `vgd_kernel.toolkit.runtime.platform_context`.
     """
 
     @property
@@ -381,7 +381,7 @@ class Context(Cooperation, Protocol):
         Args:
             held: Called periodically to get the buffered items as plain data, such as messages or
                 groups. Items that cannot be stored are skipped. Times are epoch seconds. For long
-                queues, `vgd_kernel.model.runtime.buffering.Backlog` makes checkpoints cheaper.
+                queues, `vgd_kernel.toolkit.runtime.buffering.Backlog` makes checkpoints cheaper.
 
         Returns:
             The items that were previously stored for this node, if any.

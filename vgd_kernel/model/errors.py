@@ -36,7 +36,7 @@ from pathlib import Path
 from typing import Any, ClassVar, Literal
 
 from vgd_kernel.model.document.node_names import display_name, name_and_type
-from vgd_kernel.model.security.redaction import redact_code
+from vgd_kernel.toolkit.security.redaction import redact_code
 
 Severity = Literal["error", "warning"]
 ProblemCode = Literal[

@@ -28,11 +28,11 @@ from pydantic_core import PydanticCustomError
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, explained
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.values import number_text, to_number, truthy
 from vgd_kernel.model.node import TOLERANT, WARNING_TYPE
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.typed_inputs import (
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.values import number_text, to_number, truthy
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.typed_inputs import (
     config_error,
     constant_input,
     parse_json,

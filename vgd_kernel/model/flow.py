@@ -21,9 +21,9 @@ from operator import itemgetter
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, Literal
 
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.canonical import canonical_entry
 from vgd_kernel.model.errors import FlowSyntaxError, UnknownNodeError
+from vgd_kernel.toolkit.builder.symbols import NodeId
 
 if TYPE_CHECKING:
     from vgd_kernel.model.registry import Registry

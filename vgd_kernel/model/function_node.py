@@ -40,14 +40,14 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.node import Node, NodeSpec, Receive, RunIn, hidden_field, run_in_field
-from vgd_kernel.model.python.results import emit_result
-from vgd_kernel.model.python.signatures import (
+from vgd_kernel.model.services import HeavyWork
+from vgd_kernel.toolkit.python.results import emit_result
+from vgd_kernel.toolkit.python.signatures import (
     annotated_types,
     annotations_of,
     read_signature,
     sent_types,
 )
-from vgd_kernel.model.services import HeavyWork
 
 MESSAGE, CONTEXT = "msg", "ctx"
 """Names of parameters that get the message and the node's context."""

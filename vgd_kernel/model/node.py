@@ -49,12 +49,12 @@ from vgd_kernel.model.errors import (
 from vgd_kernel.model.field_modes import layout_of, with_implied_modes, without_other_modes
 from vgd_kernel.model.form import Browse, Form
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.security.guard import Reach
-from vgd_kernel.model.security.redaction import redact_code
+from vgd_kernel.toolkit.security.guard import Reach
+from vgd_kernel.toolkit.security.redaction import redact_code
 
 if TYPE_CHECKING:
     from vgd_kernel.model.document.expand import Expanded
-    from vgd_kernel.model.runtime.folders import Input
+    from vgd_kernel.toolkit.runtime.folders import Input
 
 
 Role = Literal[

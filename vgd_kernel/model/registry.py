@@ -37,8 +37,8 @@ from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import Node, Role
-from vgd_kernel.model.python.libraries import entry_points
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE
+from vgd_kernel.toolkit.python.libraries import entry_points
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 
 GROUP = "vgd.nodes"
 GUESTS_GROUP = "vgd.guests"

@@ -15,8 +15,8 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, Receive, RunIn
-from vgd_kernel.model.runtime.append_log import Write
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.runtime.append_log import Write
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 ThingT = TypeVar("ThingT")
 ThingT_co = TypeVar("ThingT_co", covariant=True)
@@ -202,7 +202,7 @@ class JavaScript(Protocol):
 
         Args:
             name: ``globals`` (``Buffer`` and most of ``util``), then ``inspect``, ``url``, or
-                ``node:`` and one of `vgd_kernel.model.js.sidecar.FALLBACK_MODULES`.
+                ``node:`` and one of `vgd_kernel.toolkit.js.sidecar.FALLBACK_MODULES`.
         """
 
     def close(self) -> None:
@@ -292,7 +292,7 @@ class FlowLimits:
     Attributes:
         kept_messages: The messages that a node (join, sort, batch) may buffer. 0 means no limit.
         file_folder: The base folder of relative file names. Defaults to the flow's folder. Nodes
-            get their paths from `vgd_kernel.model.runtime.folders.file_locator`.
+            get their paths from `vgd_kernel.toolkit.runtime.folders.file_locator`.
         code_files: Whether JavaScript function nodes may use ``fs`` and ``child_process``.
         module_folder: Function nodes find packages in the ``node_modules`` of this folder and its
             parents. Defaults to the working directory.

@@ -16,16 +16,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self, cast
 
 from vgd_kernel.model import Message, Node, Registry, installed
-from vgd_kernel.model.builder.defaults import first_tab, free_id, free_position, new_tab
-from vgd_kernel.model.builder.names import resolve_type
-from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.convert.python_script import python_script, run_script
-from vgd_kernel.model.convert.snippet import from_snippet, to_snippet
-from vgd_kernel.model.convert.svg import draw
-from vgd_kernel.model.convert.to_notebook import notebook_of
 from vgd_kernel.model.document.layout import FIRST_X, FIRST_Y, STEP_X, STEP_Y
 from vgd_kernel.model.document.partial_runs import Part, part_of
 from vgd_kernel.model.document.pins import pins_of, without_pin
@@ -34,9 +27,6 @@ from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables, without_snapshots
-from vgd_kernel.model.runtime.reuse import Results
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import cell_runs, job_flows
 from vgd_kernel.notebook.cells.recorder import recorded
 from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
@@ -60,6 +50,20 @@ from vgd_kernel.notebook.node_ref import (
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
 from vgd_kernel.services.revisions import FlowRevision
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.toolkit.builder.defaults import first_tab, free_id, free_position, new_tab
+from vgd_kernel.toolkit.builder.names import resolve_type
+from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
+from vgd_kernel.toolkit.convert.python_script import python_script, run_script
+from vgd_kernel.toolkit.convert.snippet import from_snippet, to_snippet
+from vgd_kernel.toolkit.convert.svg import draw
+from vgd_kernel.toolkit.convert.to_notebook import notebook_of
+from vgd_kernel.toolkit.runtime.notebook_variables import (
+    VARIABLE_TYPE,
+    Variables,
+    without_snapshots,
+)
+from vgd_kernel.toolkit.runtime.reuse import Results
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas import Canvas

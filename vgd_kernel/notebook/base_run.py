@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.model.units.times import Duration, to_seconds
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 _POLL_S = 0.05
 

@@ -19,15 +19,15 @@ from typing import Any, Literal
 
 from vgd_kernel.engine import Run
 from vgd_kernel.model import FlowDocument, Message, clone
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.document.wiring import returns
 from vgd_kernel.model.errors import CallError, UnknownNodeError
-from vgd_kernel.model.llm.streaming import END, TEXT, Follower, Piece, piece_of
 from vgd_kernel.model.registry import canonical_type, has_role, has_type
-from vgd_kernel.model.telemetry.events import Event, LogRecord
-from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.run_errors import with_traceback_of
+from vgd_kernel.toolkit.builder.symbols import NodeId
+from vgd_kernel.toolkit.llm.streaming import END, TEXT, Follower, Piece, piece_of
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
+from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 
 CALLER = "vgd-call"
 """The caller's node ID in ``_linkSource``, where a link call node would put its own."""

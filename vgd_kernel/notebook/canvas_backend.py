@@ -21,9 +21,6 @@ from vgd_kernel.model.document.partial_runs import nodes_of, starts_of
 from vgd_kernel.model.errors import FlowInvalidError, Problem, VgdError
 from vgd_kernel.model.flow import Change
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.values.preview import preview
 from vgd_kernel.notebook.change_detection import Copies, Modifications
 from vgd_kernel.notebook.drawn.flow_edits import edit_questions
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, notebook_shell
@@ -38,6 +35,9 @@ from vgd_kernel.services.inspection.files import FlowFiles
 from vgd_kernel.services.inspection.node_trial import try_node
 from vgd_kernel.services.pins import write_pin
 from vgd_kernel.services.secrets.intake import marked, place_of
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.values.preview import preview
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -10,7 +10,7 @@ from urllib.parse import quote
 
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.labels import node_label
-from vgd_kernel.model.values.serialize import to_line
+from vgd_kernel.toolkit.values.serialize import to_line
 
 COLORS = {
     "running": "#2e7d32",

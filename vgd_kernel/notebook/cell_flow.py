@@ -28,8 +28,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.dependencies import Dependencies, used_by
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -14,9 +14,9 @@ from vgd_kernel.model.document.pins import without_pin
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
 from vgd_kernel.model.revisions.difference import differences, same
-from vgd_kernel.model.runtime.notebook_variables import without_snapshots
 from vgd_kernel.notebook.variables import after_each_cell
 from vgd_kernel.services.inspection import Ask
+from vgd_kernel.toolkit.runtime.notebook_variables import without_snapshots
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

@@ -19,12 +19,12 @@ from pathlib import Path
 from typing import Any, get_args
 
 from vgd_kernel.model import FlowDocument, Node, Registry, installed
-from vgd_kernel.model.builder.messages import MessageExpression, Property
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.node_methods import described, method_names, signature_text, type_of
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef
+from vgd_kernel.toolkit.builder.messages import MessageExpression, Property
+from vgd_kernel.toolkit.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 CALLEE = re.compile(r"([\w.]+(?:\[(?:\"[^\"]*\"|'[^']*')\])?)\s*\.\s*(\w+)\s*$|(\w+)\s*$")
 """An object (a name, with or without ``["key"]``) with its method, or a function."""

@@ -31,8 +31,8 @@ from typing import Any
 
 from vgd_kernel.engine.shared_modules import replaced_modules
 from vgd_kernel.model.errors import FunctionCodeError, Problem
-from vgd_kernel.model.python.cell_names import changes, names_of, queried_by
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.cell_names import changes, names_of, queried_by
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 NODE_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state", "display"})
 """Names that the code of a ``python`` node sees besides Python's own."""

@@ -12,14 +12,14 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.model import Registry, installed
-from vgd_kernel.model.convert.to_notebook import new_cell, new_notebook
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.cells.comparison import with_appearance
 from vgd_kernel.notebook.cells.layout import layout_record
 from vgd_kernel.notebook.cells.writer import new_cell as write_cell
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.toolkit.convert.to_notebook import new_cell, new_notebook
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 
 def code_for(entries: Sequence[Mapping[str, Any]], name: str, registry: Registry) -> str:

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.runtime.append_log import add_warning
-from vgd_kernel.model.runtime.repetition import changes_the_outside
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.settings import whole_environment
+from vgd_kernel.toolkit.runtime.append_log import add_warning
+from vgd_kernel.toolkit.runtime.repetition import changes_the_outside
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

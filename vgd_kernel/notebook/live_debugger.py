@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from vgd_kernel.engine.debugging.debugger import Breakpoint, Debugger, HeldMessage
-from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.message import Message
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 
 
 class LiveDebugger:

@@ -32,7 +32,6 @@ from vgd_kernel.engine.reporting.verdict import Failure, Verdict
 from vgd_kernel.engine.scheduling.watchdog import is_unlimited_step_running
 from vgd_kernel.feature import extended
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
-from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
 from vgd_kernel.model.document.pins import Pinned, PinReader, fires_on, pins_of, with_pins
@@ -45,13 +44,8 @@ from vgd_kernel.model.errors import (
     group_by_package,
 )
 from vgd_kernel.model.message import as_given
-from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.model.services import RESUMED_SINCE, StepMemory
-from vgd_kernel.model.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
-from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import job_flows, node_values
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.calls import STOPPED, AnswerPieces, Calls, OnError
@@ -76,13 +70,19 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
 from vgd_kernel.settings import whole_environment
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
+from vgd_kernel.toolkit.python.environment import declarations
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, joined_warnings
+from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
+from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     import pandas as pd
 
     from vgd_kernel.assembled import ExtendedRun
-    from vgd_kernel.model.llm.questions import Question
     from vgd_kernel.notebook.outputs import FlowOutputs
+    from vgd_kernel.toolkit.llm.questions import Question
 else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
 

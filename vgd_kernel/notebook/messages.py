@@ -10,9 +10,9 @@ from pprint import pformat
 from typing import TYPE_CHECKING, Any, SupportsIndex, overload
 
 from vgd_kernel.model import Message
-from vgd_kernel.model.units.times import Duration, to_seconds
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.notebook.cards import card
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -16,9 +16,14 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Registry
-from vgd_kernel.model.builder.defaults import free_position, start_behind
-from vgd_kernel.model.builder.messages import exact_parameter, typed_input
-from vgd_kernel.model.builder.names import (
+from vgd_kernel.model.flow import Entry, FlowDocument
+from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.revisions.difference import same
+from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.notebook.dependencies import is_langchain_tool
+from vgd_kernel.toolkit.builder.defaults import free_position, start_behind
+from vgd_kernel.toolkit.builder.messages import exact_parameter, typed_input
+from vgd_kernel.toolkit.builder.names import (
     AFTER,
     FLOW_ATTRIBUTES,
     NODE_ATTRIBUTES,
@@ -31,9 +36,9 @@ from vgd_kernel.model.builder.names import (
     nearest,
     type_of_method,
 )
-from vgd_kernel.model.builder.rules import switch_wires
-from vgd_kernel.model.builder.signatures import OPTIONS, Signature, signature_of
-from vgd_kernel.model.builder.symbols import (
+from vgd_kernel.toolkit.builder.rules import switch_wires
+from vgd_kernel.toolkit.builder.signatures import OPTIONS, Signature, signature_of
+from vgd_kernel.toolkit.builder.symbols import (
     NodeArgumentError,
     NodeId,
     Symbol,
@@ -42,11 +47,6 @@ from vgd_kernel.model.builder.symbols import (
     call_code,
     literal,
 )
-from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.revisions.difference import same
-from vgd_kernel.notebook.cells.recorder import Call
-from vgd_kernel.notebook.dependencies import is_langchain_tool
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

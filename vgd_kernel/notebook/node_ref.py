@@ -11,18 +11,18 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, cast
 
 from vgd_kernel.model import Node
-from vgd_kernel.model.builder.core_sugar import SUGAR
-from vgd_kernel.model.builder.names import foreign_type_of_method
-from vgd_kernel.model.builder.signatures import signature_of
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.checks.ignored_fields import misspelled_fields
 from vgd_kernel.model.errors import NodeConfigError, UnknownNodeError
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import entry_name, mention
 from vgd_kernel.notebook import node_methods
 from vgd_kernel.notebook.cells.recorder import MethodT, recorded
 from vgd_kernel.notebook.dependencies import Dependencies, namespace_of, refused, whole_source_of
+from vgd_kernel.toolkit.builder.core_sugar import SUGAR
+from vgd_kernel.toolkit.builder.names import foreign_type_of_method
+from vgd_kernel.toolkit.builder.signatures import signature_of
+from vgd_kernel.toolkit.builder.symbols import NodeId
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.node_stubs import OutputMethods

@@ -14,14 +14,14 @@ from collections.abc import Container, Sequence
 from typing import Any, Literal
 
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.builder.variable_names import data_name
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.registry import Registry, entry_name
-from vgd_kernel.model.values.deferred import computed
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.retention import MAX_MESSAGES, Retention
 from vgd_kernel.services.inspection.snapshots import Snapshot
+from vgd_kernel.toolkit.builder.variable_names import data_name
+from vgd_kernel.toolkit.values.deferred import computed
 
 Side = Literal["input", "output"]
 

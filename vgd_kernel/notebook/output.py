@@ -7,12 +7,12 @@ import logging
 import sys
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.python.libraries import import_failure, is_missing
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.front_ends import is_voila
+from vgd_kernel.toolkit.convert.svg import draw
+from vgd_kernel.toolkit.python.libraries import import_failure, is_missing
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -12,14 +12,10 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.planning.compile import Plan, compile_flow
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.document.pins import PinReader
 from vgd_kernel.model.document.staleness import definitions_of, outdated
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.runtime.reuse import Results
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook import node_values
 from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.live_run import IDLE_WAIT_S, LiveRun
@@ -31,6 +27,10 @@ from vgd_kernel.notebook.upstream_steps import EarlierResult, UpstreamSteps, pla
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.result_cache import ResultStore, RunResults
+from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.runtime.reuse import Results
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

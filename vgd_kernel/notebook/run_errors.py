@@ -10,7 +10,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import CODE
 from vgd_kernel.engine.reporting.verdict import Failure
 from vgd_kernel.model.errors import FlowError, RunFailedError, group_by_package, user_frames
-from vgd_kernel.model.security.redaction import redact_code
+from vgd_kernel.toolkit.security.redaction import redact_code
 
 ErrorT = TypeVar("ErrorT", bound=FlowError)
 

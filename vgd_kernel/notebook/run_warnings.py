@@ -12,8 +12,8 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.verdict import Failure
 from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.errors import Problem, ProblemCode
-from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.notebook.run_errors import failure_lines
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
 
 logger = logging.getLogger("vgd_kernel.notebook.live_run")  # programs filter by this name
 

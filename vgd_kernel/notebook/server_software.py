@@ -7,10 +7,8 @@ from collections.abc import Sequence
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-from vgd_kernel.model.distribution.shared_state import imported_modules
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.software import (
     INSTALLATION_ID,
@@ -18,6 +16,8 @@ from vgd_kernel.services.software import (
     silent_incompatibilities,
     software,
 )
+from vgd_kernel.toolkit.distribution.shared_state import imported_modules
+from vgd_kernel.toolkit.python.environment import declarations, python_sources
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend

@@ -24,9 +24,9 @@ from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.append_log import store
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.services.inspection.node_data import DataSource
+from vgd_kernel.toolkit.runtime.append_log import store
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -19,11 +19,11 @@ from vgd_kernel.model.document.partial_runs import SINK, nodes_of, predecessors_
 from vgd_kernel.model.document.pins import Pin, Pinned, pins_of
 from vgd_kernel.model.errors import FlowError, RunFailedError
 from vgd_kernel.model.node import BUILTIN_MODULES, Node
-from vgd_kernel.model.runtime.repetition import changes_the_outside, is_repeatable
 from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.run_errors import with_traceback_of
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.pins import read_pin
+from vgd_kernel.toolkit.runtime.repetition import changes_the_outside, is_repeatable
 
 _RUN_AGAIN = "Call flow.run(wait=True) to run the whole flow again."
 

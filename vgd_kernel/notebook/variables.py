@@ -17,9 +17,6 @@ from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, snapshot_prefix
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.security.confinement_rules import allows_class
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.notebook.cells.recorder import Data
 from vgd_kernel.notebook.drawn.notebook import running_cell
@@ -28,6 +25,9 @@ from vgd_kernel.notebook.pinning import pinned_bytes
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.deep_copies import is_pandas, private_copy
 from vgd_kernel.services.variables import Snapshots, write_snapshot
+from vgd_kernel.toolkit.runtime.notebook_variables import VARIABLE_TYPE, snapshot_prefix
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.confinement_rules import allows_class
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
@@ -44,7 +44,7 @@ class _Added:
 
 
 class FlowVariables(Snapshots):
-    """Implements `vgd_kernel.model.runtime.notebook_variables.Variables` for one flow.
+    """Implements `vgd_kernel.toolkit.runtime.notebook_variables.Variables` for one flow.
 
     A value that has no global name, such as ``df.head()`` or a local variable, is held here under a
     name that no variable can have: ``DataFrame #1``.

@@ -14,10 +14,8 @@ from typing import Any, Self
 from urllib.parse import quote
 from zoneinfo import ZoneInfo
 
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.server_discovery import (
     LocalServer,
@@ -29,6 +27,8 @@ from vgd_kernel.services.server_discovery import (
     servers_with,
 )
 from vgd_kernel.system.patches import without_httpx_command
+from vgd_kernel.toolkit.builder.symbols import NodeId
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 with without_httpx_command():
     import httpx

@@ -8,12 +8,12 @@ from typing import Any
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.message import SHARED_KEYS, Message
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.preview import preview
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.message_serialization import Incomplete, Parcel, Unpacker, join, size
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.preview import preview
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 Json = dict[str, Any]
 

@@ -6,7 +6,7 @@ from typing import Any
 import msgspec
 
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.python.garbage import without_collector
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 
 def read_json(text: bytes, what: str) -> Any:

@@ -16,14 +16,14 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import BigInt, ErrorValue
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.serialize import MAX_DEPTH
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.tables.arrow import from_arrow, to_arrow
 from vgd_kernel.services.tables.columns import column_apart, column_together
 from vgd_kernel.services.typed_json import MARK
+from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.serialize import MAX_DEPTH
 
 
 def _error_value(items: Any) -> ErrorValue:

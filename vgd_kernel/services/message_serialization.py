@@ -13,15 +13,15 @@ from operator import itemgetter
 from typing import Any
 
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.contexts.encoding import (
     escape_surrogates,
     extend,
     extend_javascript,
     restore,
 )
+from vgd_kernel.toolkit.js.kinds import ObjectValue
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
 Parcel = tuple[Any, ...]
 """The packed message, then bytes or buffers."""

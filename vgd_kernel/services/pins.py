@@ -17,8 +17,8 @@ from vgd_kernel.model.document.pins import (
 )
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, Message
-from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services import lossless
+from vgd_kernel.toolkit.values.serialize import from_jsonable
 
 MAX_VALUE_BYTES = 50_000_000
 """The limit for one pin in memory and before compression. It makes the refusal of a huge table

@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Iterable
 from typing import Any, TextIO
 
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.toolkit.security.redaction import redact
 
 RECENT_WRITES = 2000
 """How many writes `recent_output` remembers; a log record is one."""

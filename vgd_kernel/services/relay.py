@@ -10,7 +10,7 @@ from typing import Any
 import httpx
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 TIMEOUT_S = 600.0
 """The relay limits its own waits; this only ends the wait for one that hangs."""

@@ -1,4 +1,4 @@
-"""Caches the results of pure nodes between runs; see `vgd_kernel.model.runtime.reuse`.
+"""Caches the results of pure nodes between runs; see `vgd_kernel.toolkit.runtime.reuse`.
 
 A result is stored with private copies of all that it was computed from, and it is used again only
 if these are identical to what the node has now. Nothing depends on knowing what was edited, so a
@@ -123,7 +123,7 @@ class ResultStore:
 
 
 class RunResults:
-    """Implements `vgd_kernel.model.runtime.reuse.Results` for one run. Safe from any thread."""
+    """Implements `vgd_kernel.toolkit.runtime.reuse.Results` for one run. Safe from any thread."""
 
     def __init__(self, store: ResultStore, *, reuses: bool, on_change: Callable[[], None]) -> None:
         """Serve a run.

@@ -1,6 +1,6 @@
 """Type-preserving JSON encoding for message values that leave a worker.
 
-Plain JSON serialization (`vgd_kernel.model.values.serialize`) simplifies dates, arrays and tables
+Plain JSON serialization (`vgd_kernel.toolkit.values.serialize`) simplifies dates, arrays and tables
 for canvases and other programs. This encoding is sent alongside it, so that a notebook gets the
 original value. Nothing is unpickled.
 """
@@ -17,9 +17,9 @@ from uuid import UUID
 from zoneinfo import ZoneInfo
 
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.serialize import MAX_ROWS, to_jsonable
 from vgd_kernel.services.tables.columns import put_together, take_apart
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.serialize import MAX_ROWS, to_jsonable
 
 MARK = "$python"
 """The key that holds the type name of an encoded value."""

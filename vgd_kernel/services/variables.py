@@ -12,9 +12,9 @@ from typing import Any
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.document.pins import MAX_STORED_BYTES
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.runtime.notebook_variables import snapshot_prefix
 from vgd_kernel.services import lossless
 from vgd_kernel.services.pins import MAX_VALUE_BYTES
+from vgd_kernel.toolkit.runtime.notebook_variables import snapshot_prefix
 
 _FORMAT = "1:"
 
@@ -22,7 +22,7 @@ _INSTEAD = 'Write it to a file, such as Parquet, and read that with a "read tabl
 
 
 class Snapshots:
-    """Implements `model.runtime.notebook_variables.Variables` where only snapshots exist."""
+    """Implements `toolkit.runtime.notebook_variables.Variables` where only snapshots exist."""
 
     def names(self) -> list[str]:
         """Return no names."""

@@ -15,8 +15,8 @@ from typing import IO, Any
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 LOOPBACK = "127.0.0.1"
 

@@ -5,8 +5,8 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.llm.schema_validator import Validator
 from vgd_kernel.system.patches import lazy_iri_grammar
+from vgd_kernel.toolkit.llm.schema_validator import Validator
 
 
 def import_jsonschema() -> None:

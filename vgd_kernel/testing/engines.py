@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from typing import Any
 
-from vgd_kernel.model.js.sidecar import Sidecars
-from vgd_kernel.model.runtime.notebook_variables import Variables
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.services.lazy_proxy import LazyProxy
+from vgd_kernel.toolkit.js.sidecar import Sidecars
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
 
 
 def engines() -> dict[type, Any]:

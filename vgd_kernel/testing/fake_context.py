@@ -23,8 +23,11 @@ from vgd_kernel.engine.state.context_store import NamedStore, ScopeStore
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
 from vgd_kernel.model.errors import PlatformError, UnknownNodeError
 from vgd_kernel.model.message import UNDEFINED, Message, clone, clone_value
-from vgd_kernel.model.runtime.platform_context import UpstreamNode
-from vgd_kernel.model.telemetry.events import (
+from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.testing.clock import VirtualAlarm, VirtualClock
+from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
+from vgd_kernel.toolkit.telemetry.events import (
     DebugMessage,
     Displayed,
     Event,
@@ -34,9 +37,6 @@ from vgd_kernel.model.telemetry.events import (
     StatusFill,
     StatusShape,
 )
-from vgd_kernel.system.tasks import cancel_and_wait
-from vgd_kernel.testing.clock import VirtualAlarm, VirtualClock
-from vgd_kernel.testing.engines import engines
 
 ServiceT = TypeVar("ServiceT")
 

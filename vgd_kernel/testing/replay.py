@@ -9,8 +9,8 @@ from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model import FlowDocument, Registry, installed
 from vgd_kernel.model.document.cases import ALWAYS_IGNORED, Expected, compare
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 
 async def replay(

@@ -25,9 +25,9 @@ from vgd_kernel.model.errors import FlowInvalidError, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.registry import Registry, installed
-from vgd_kernel.model.telemetry.events import Event, LogRecord
-from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.testing.clock import EPOCH_S, VirtualClock
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
+from vgd_kernel.toolkit.values.serialize import from_jsonable
 
 TOLERATED = frozenset(
     {

@@ -13,9 +13,9 @@ from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, NodeSpec, Receive
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord, StatusChanged
 
 NODE_ID = "node"
 """Id of the node under test; collectors are ``out0``, ``out1`` and so on."""

@@ -1,4 +1,4 @@
-/** Joins streamed chunks into one debug line; see `vgd_kernel/model/llm/streaming.py`. */
+/** Joins streamed chunks into one debug line; see `vgd_kernel/toolkit/llm/streaming.py`. */
 
 import type { DebugEvent, RunEvent } from './frames.js';
 

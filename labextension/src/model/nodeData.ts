@@ -65,7 +65,7 @@ export type Cell = string | readonly [string];
 /** The index and line of each row that is not on the line after the previous row's. */
 export type Jumps = readonly (readonly [number, number])[];
 
-/** The number by which messages name a row; see `vgd_kernel/model/values/row_numbers.py`. */
+/** The number by which messages name a row; see `vgd_kernel/toolkit/values/row_numbers.py`. */
 export function rowNumber(index: number, jumps: Jumps = []): number {
   const [start, line] = jumps.findLast(([at]) => at <= index) ?? [0, 1];
   return line + index - start;

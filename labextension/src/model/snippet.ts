@@ -1,6 +1,6 @@
 /**
  * Encodes a flow as one line: `vgd1:` and the base64url of the deflated JSON. Mirrors
- * `vgd_kernel/model/convert/snippet.py`.
+ * `vgd_kernel/toolkit/convert/snippet.py`.
  */
 
 import type { Entry } from './entry.js';

@@ -1,6 +1,6 @@
 /**
  * Interprets message value previews: JSON with markers for long or non-JSON values
- * (`vgd_kernel/model/values/preview.py`). A deployment's records are complete and use Node-RED's
+ * (`vgd_kernel/toolkit/values/preview.py`). A deployment's records are complete and use Node-RED's
  * forms.
  */
 

@@ -1,6 +1,6 @@
 /**
  * Recognizes `notebook variable` nodes, and adds the kernel's snapshots of their values. See
- * `vgd_kernel/model/runtime/notebook_variables.py`.
+ * `vgd_kernel/toolkit/runtime/notebook_variables.py`.
  */
 
 import { isObject, textOf, type Entry, type Json } from './entry.js';

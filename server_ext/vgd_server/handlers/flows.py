@@ -14,9 +14,9 @@ from vgd_kernel.app import check_flow
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.confinement_rules import refused_nodes
-from vgd_kernel.model.security.hidden_values import refuse_masked_copy
 from vgd_kernel.system import process
+from vgd_kernel.toolkit.security.confinement_rules import refused_nodes
+from vgd_kernel.toolkit.security.hidden_values import refuse_masked_copy
 from vgd_server.access import allowed
 from vgd_server.base import Body, BodyError, VGDHandler
 from vgd_server.flow_files import flows_of, flows_on_disk

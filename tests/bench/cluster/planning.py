@@ -16,8 +16,8 @@ from vgd_kernel.features.deployments.control.placement_events import (
 )
 from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.replicas import Part
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 SITES = 20
 """Places that workers stand at; each partition asks for one of them."""

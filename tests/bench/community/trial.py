@@ -17,8 +17,8 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import installed
 from vgd_kernel.model.catalog.palette import describe
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.notebook.flow import Flow
+from vgd_kernel.toolkit.net.http import HttpServer
 
 LIMIT_S = 40.0
 

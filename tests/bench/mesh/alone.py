@@ -30,11 +30,11 @@ from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.worker.status_file import read_reports
 from vgd_kernel.features.edge.table_model import Schema
 from vgd_kernel.features.edge.tables.table_file import TableFile
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.security.authority import LIFETIME_S, Authority
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, security_folder
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 SHORT_LIFE_S = 20.0
 """Of the certificate of the device whose cable is pulled."""

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
-from vgd_kernel.model.values.typed_inputs import compile_input
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 INPUTS: dict[str, tuple[str, type]] = {
     "msg": ("payload.at.x", int),

@@ -15,11 +15,11 @@ from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, read_rule_file
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import run_samples, served_samples
 from vgd_kernel.services.telemetry.snapshot import Sample, Snapshot, expose
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 CHAIN = 10
 

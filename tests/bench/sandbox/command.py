@@ -13,8 +13,8 @@ from sandbox.suite import all_programs, summary, try_all
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model import FlowDocument, Message, installed
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.service import ForkedSandboxes
+from vgd_kernel.toolkit.security.confinement import Policy
 
 CODE = "msg['payload'] += 1\nreturn msg"
 IN_FLIGHT = 256

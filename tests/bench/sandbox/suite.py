@@ -27,8 +27,8 @@ from sandbox.program import Program
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import make_services
 from vgd_kernel.model import FlowDocument, Message, installed
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.security.confinement import Policy
 
 POLICY = Policy(
     confined=True, time_s=100, cpu_s=100, memory_mib=128, output_mib=2, scratch_mib=2,

@@ -7,7 +7,7 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.features.agents.addresses import Address, AddressError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 TRACE, SPAN = "4bf92f3577b34da6a3ce929d0e0e4736", "00f067aa0ba902b7"
 PARENT = f"00-{TRACE}-{SPAN}-01"

@@ -6,7 +6,7 @@ import pytest
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.retries import Retries, status_failure
-from vgd_kernel.model.runtime.circuits import Breaker, BreakerPolicy
+from vgd_kernel.toolkit.runtime.circuits import Breaker, BreakerPolicy
 
 
 def pauses(retries, error, *, is_repeatable=False, chance=1.0):

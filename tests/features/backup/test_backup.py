@@ -34,7 +34,6 @@ from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note, write_no
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PeerError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.secrets import SecretStore
@@ -44,6 +43,7 @@ from vgd_kernel.services.states.relocation import settle
 from vgd_kernel.services.store import Store
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.host import is_root
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 def serve(folder, state=None):

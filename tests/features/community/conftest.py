@@ -14,8 +14,8 @@ from vgd_kernel.equipment import make_services
 from vgd_kernel.features.community.installed import community_types
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
 from vgd_kernel.settings import Settings, process_environment
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord, StatusChanged
 
 
 class Palette:

@@ -2,8 +2,8 @@
 
 import pytest
 
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.security.confinement_rules import refused_nodes
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.confinement_rules import refused_nodes
 
 
 @pytest.mark.integration

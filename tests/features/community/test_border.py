@@ -16,12 +16,12 @@ from hypothesis import strategies as st
 from waiting import until
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.kinds import BigInt, ErrorValue, FunctionValue, ObjectValue
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.services.nodejs.channel import join
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch, NodeProcess
+from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue, FunctionValue, ObjectValue
+from vgd_kernel.toolkit.net.http import HttpRequest
 
 SCRIPT = f"""
 const border = require({json.dumps(str(SCRIPTS / "border.js"))});

@@ -21,18 +21,18 @@ from vgd_kernel.features.community.installation import Installation
 from vgd_kernel.features.community.runtime_directory import RuntimeDirectory
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowInvalidError, ThrownError
-from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.kinds import ArrayValue, ObjectValue
-from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.js.values import to_json_text
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.telemetry.events import DebugMessage, to_records
 from vgd_kernel.nodes.common.debug import TOGGLE
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.contexts.sqlite_store import SqliteStore
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.js.kinds import ArrayValue, ObjectValue
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.js.values import to_json_text
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, to_records
 
 pytestmark = pytest.mark.integration
 

@@ -20,10 +20,10 @@ from vgd_kernel.engine.planning.islands import Guarantees, choose_engines, find_
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.config import SandboxSettings
 from vgd_kernel.services.contexts.persistence import FilePersister
 from vgd_kernel.services.inspection.retention import Retention
+from vgd_kernel.toolkit.security.confinement import Policy
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

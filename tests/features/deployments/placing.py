@@ -3,8 +3,8 @@
 from vgd_kernel.features.deployments.control.placement_events import SetDesiredState, Settled, Show
 from vgd_kernel.features.deployments.control.placement_state import PlacementMachine
 from vgd_kernel.features.deployments.replicas import Part, deployment_of
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 def card(name, port=1, *, gpu=0, **labels):

@@ -13,11 +13,11 @@ from vgd_kernel.features.deployments.service import NO_LEADER, Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.servers.term import NoTerm
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 

@@ -21,13 +21,13 @@ from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.healing.dead_letters import dead_letters_in
 from vgd_kernel.model import Node, NodeSpec, Registry, installed
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.security.curve import CurveKeys
 from vgd_kernel.testing.nodered.fixtures import Broker
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 

@@ -4,7 +4,7 @@ import pytest
 from ports import closed_port
 from servers import run_platform
 
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,7 +5,7 @@ from vgd_kernel.features.deployments.control.legacy_faults import judge, with_fa
 from vgd_kernel.features.deployments.replicas import Copy, Part, ReplicaSet
 from vgd_kernel.model.checks.validation import unknown_type
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 FAILED = Fault("a", "tcp in", "meter", "not-started", "the port is taken")
 STARTING = Fault("b", "mqtt in", "", "starting", "connecting")

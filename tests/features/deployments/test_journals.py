@@ -7,8 +7,8 @@ import pytest
 from vgd_kernel.features.deployments.control.journals import Journal, Journals
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.journal import Cursor, Record
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 

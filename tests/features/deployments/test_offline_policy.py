@@ -17,7 +17,7 @@ from vgd_kernel.features.deployments.control.placement_events import (
     StartOn,
     StopOn,
 )
-from vgd_kernel.model.distribution.placement import WHEN_ALONE, Placement
+from vgd_kernel.toolkit.distribution.placement import WHEN_ALONE, Placement
 
 SITE = {"site": "x"}
 

@@ -7,10 +7,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.model.distribution.placement import Placement
-from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.flow import FlowDocument
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.wires import WIRE_OUT
 
 TAB = {"id": "t", "type": "tab", "label": "Line"}
 EDGE = {"placement": {"labels": {"site": "plant"}}}

@@ -16,11 +16,11 @@ from vgd_kernel.features.deployments.worker.monitoring import Readiness, drain
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model import installed
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.metrics_port import metrics_port
+from vgd_kernel.toolkit.net.http import HttpServer
 
 FLOW = [
     {"id": "t", "type": "tab"},

@@ -22,12 +22,12 @@ from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.clock import boot_clock
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 

@@ -13,10 +13,10 @@ from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.worker.host import FlowHost
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Registry, installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.services.contexts.encoding import decode
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 

@@ -7,9 +7,9 @@ import pytest
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateChanges, StateTable
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.store.migrations import MIGRATIONS
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 KEY, OTHER = ("memory", "tab", "x"), (":state", "n", "\ud800")
 

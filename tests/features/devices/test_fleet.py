@@ -21,11 +21,11 @@ from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import Identity
 from vgd_kernel.settings import identity_folder, security_folder
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -21,10 +21,10 @@ from vgd_kernel.features.environments.prepared import Prepared
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.placement import Placement
-from vgd_kernel.model.security.confinement import Sandboxes
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 from vgd_kernel.services.confinement.zygotes import close_zygotes
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.security.confinement import Sandboxes
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -17,16 +17,16 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.features.nodered.processes.affinity import Bonds
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.staleness import definitions_of, outdated
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.python.environment import PythonEnvironments
-from vgd_kernel.model.security.confinement import Sandboxes
-from vgd_kernel.model.telemetry.events import DebugMessage
 from vgd_kernel.services.confinement.service import ForkedSandboxes
 from vgd_kernel.services.confinement.zygotes import close_zygotes
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.python.environment import PythonEnvironments
+from vgd_kernel.toolkit.security.confinement import Sandboxes
+from vgd_kernel.toolkit.telemetry.events import DebugMessage
 
 
 def flow(requirement, run_in="loop"):

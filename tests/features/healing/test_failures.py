@@ -5,9 +5,9 @@ from collections import deque
 
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.features.healing.failures import MAX_HELD, Failures
-from vgd_kernel.model.distribution.wires import PoisonError
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.dead_letters import MAX_BYTES
+from vgd_kernel.toolkit.distribution.wires import PoisonError
 
 
 def held(failures, received):

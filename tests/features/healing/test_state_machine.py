@@ -10,7 +10,7 @@ from vgd_kernel.features.healing.incidents import Incident
 from vgd_kernel.features.healing.outlook import Outlook
 from vgd_kernel.features.healing.readings import CircuitReading, WorkerReading
 from vgd_kernel.features.healing.state_machine import Apply, Undone
-from vgd_kernel.model.units.trends import Trend
+from vgd_kernel.toolkit.units.trends import Trend
 
 STUCK, WELL = flow(failing=1.0), flow()
 HOUR = 720

@@ -38,11 +38,11 @@ from vgd_kernel.features.jobs.running.folder import (
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.append_log import AppendLog, Write, add_warning
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.drawn.notebook import Cell
 from vgd_kernel.services.run_record import HISTORY, write_record
 from vgd_kernel.system.signals import INTERRUPT
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, Write, add_warning
 
 pytestmark = pytest.mark.exhaustive
 

@@ -17,10 +17,10 @@ from vgd_kernel.features.libp2p.identity import take_identity
 from vgd_kernel.features.libp2p.run_services import js_libp2p
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord, StatusChanged
 from vgd_kernel.services.libp2p_peers import libp2p_peers
 from vgd_kernel.services.nodejs.locked import LockedPackages
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord, StatusChanged
 
 LISTEN = ["/ip4/127.0.0.1/tcp/0", "/ip4/127.0.0.1/tcp/0/ws", "/ip4/127.0.0.1/udp/0/webrtc-direct"]
 

@@ -6,7 +6,7 @@ from dataclasses import replace
 import pytest
 
 from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
-from vgd_kernel.model.net.http import HttpAnswer
+from vgd_kernel.toolkit.net.http import HttpAnswer
 
 SECOND = Influx("http://db:8086/", "2.0", "my bucket", org="acme", token="t0ken")
 THIRD = replace(SECOND, version="3", database="plant")

@@ -16,11 +16,11 @@ from vgd_kernel.equipment import make_services
 from vgd_kernel.features.monitoring.tracing import make_tracing
 from vgd_kernel.model import installed
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.nodes.network._mqtt_values import properties_of
 from vgd_kernel.services.telemetry.config import TelemetrySettings
 from vgd_kernel.services.telemetry.logs import JsonLines, log_deployments
 from vgd_kernel.settings import read_settings
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 TRACEPARENT = f"00-{'a' * 32}-{'b' * 16}-01"
 

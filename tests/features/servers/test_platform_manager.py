@@ -19,10 +19,10 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers.enrollment import join
 from vgd_kernel.features.servers.extension import GroupPlatformManager, group_changes, leadership
 from vgd_kernel.features.servers.roster import Status
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings
 from vgd_kernel.system.sqlite import UnwritableError
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [
     pytest.mark.asyncio,

@@ -22,11 +22,11 @@ from vgd_kernel.features.serving.nodes.predict import CHUNK_ROWS, Predict
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.service import RegisteredModels
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.placement import Placement
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.security.confinement import Policy
 
 pytestmark = pytest.mark.asyncio
 

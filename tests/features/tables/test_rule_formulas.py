@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.features.tables.columns import Column
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
-from vgd_kernel.model.builder.signatures import signature_of
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 FIXTURE = Path(__file__).parents[2] / "web" / "fixtures" / "rule-formulas.json"
 CASES = [case for case in json.loads(FIXTURE.read_text("utf-8"))["cases"] if case["formula"]]

@@ -5,7 +5,7 @@ from __future__ import annotations
 from model_flows import ModelFlow
 
 from vgd_kernel.features.deployments.partition_map import PartitionMap
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 URL = "http://model.invalid/v1"  # checks connect to nothing
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.model.security.module_rules import passes
+from vgd_kernel.toolkit.security.module_rules import passes
 
 
 @pytest.mark.parametrize(

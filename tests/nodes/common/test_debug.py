@@ -7,9 +7,9 @@ import pytest
 
 from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.telemetry.events import DebugMessage, LogRecord
 from vgd_kernel.nodes.common.debug import TOGGLE, Debug
 from vgd_kernel.testing import NodeOutcome
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, LogRecord
 
 Play = Callable[..., NodeOutcome]
 

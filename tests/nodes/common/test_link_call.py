@@ -8,8 +8,8 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

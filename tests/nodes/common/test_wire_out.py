@@ -4,10 +4,10 @@ import pytest
 
 from vgd_kernel.model import installed
 from vgd_kernel.model.catalog.palette import palette
-from vgd_kernel.model.distribution.wires import Wires
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.nodes.common.wire_out import WireOutNode
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.distribution.wires import Wires
 
 
 class Wired:

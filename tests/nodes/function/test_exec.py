@@ -12,10 +12,10 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.nodes.function import exec
 from vgd_kernel.nodes.function.exec import Exec
 from vgd_kernel.testing import NodeOutcome, run_node
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 pytestmark = [
     pytest.mark.starts("sh"),

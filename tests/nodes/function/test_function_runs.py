@@ -11,8 +11,8 @@ import pytest
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, installed
 from vgd_kernel.model.services import JavaScriptFactory
-from vgd_kernel.model.telemetry.events import Event, LogRecord
 from vgd_kernel.services.javascript import MiniRacerFactory
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord
 
 pytestmark = pytest.mark.asyncio
 

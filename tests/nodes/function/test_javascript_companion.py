@@ -15,11 +15,11 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.js.sidecar import Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.js.sidecar import Sidecars
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

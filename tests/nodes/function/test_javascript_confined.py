@@ -9,9 +9,9 @@ import pytest
 
 from vgd_kernel.engine import RunOptions
 from vgd_kernel.model.errors import FlowInvalidError
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.security.confinement import Policy
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -15,7 +15,6 @@ import pytest
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.state.change_tracker import ChangeTracker
 from vgd_kernel.model import UNDEFINED, FlowDocument, installed
-from vgd_kernel.model.js.kinds import ObjectValue
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.replicas import Replicas
@@ -24,6 +23,7 @@ from vgd_kernel.services.contexts.encoding import decode, encode_context
 from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.js.kinds import ObjectValue
 
 pytestmark = pytest.mark.asyncio
 

@@ -13,13 +13,13 @@ from hypothesis import strategies as st
 from tests.nodes.function.outcomes import outcome, told
 from vgd_kernel import Flow
 from vgd_kernel.engine import RunOptions
-from vgd_kernel.model.net.http import HttpRequest
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.nodes.function._javascript import isolate, simple
 from vgd_kernel.nodes.function._javascript.analysis import use_of_msg
 from vgd_kernel.nodes.function.function import Function
 from vgd_kernel.services.javascript import MiniRacerFactory
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.net.http import HttpRequest
 
 
 @pytest.fixture(autouse=True, scope="module")

@@ -12,13 +12,13 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, Sidecars
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.nodejs.executable import find_nodejs
 from vgd_kernel.services.nodejs.functions.factory import FunctionSidecarFactory
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.nodered import load_cases
 from vgd_kernel.testing.nodered.__main__ import run_cases
+from vgd_kernel.toolkit.js.sidecar import FALLBACK_MODULES, Sidecars
 
 MISSING = "no-such-node"
 EXTRA = 'pip install "visualgriddev[nodejs]"'

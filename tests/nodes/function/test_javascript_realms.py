@@ -16,7 +16,7 @@ pytestmark = pytest.mark.exhaustive
 @pytest.fixture(autouse=True)
 def in_the_isolate(monkeypatch):
     """Keep these functions where they run on a machine without Node.js."""
-    monkeypatch.setattr("vgd_kernel.model.js.fast_path.Analysis.differences", lambda *_: {})
+    monkeypatch.setattr("vgd_kernel.toolkit.js.fast_path.Analysis.differences", lambda *_: {})
 
 
 def chain(*functions):

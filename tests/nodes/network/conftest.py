@@ -16,10 +16,10 @@ from waiting import until
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, Message, clone, installed
 from vgd_kernel.model.services import FlowLimits
-from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.engines import engines
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord, StatusChanged
 
 
 @dataclass

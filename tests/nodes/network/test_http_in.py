@@ -152,7 +152,7 @@ async def test_a_request_that_waits_at_stop_is_answered_with_503(
 
 @pytest.mark.asyncio
 async def test_a_boolean_payload_is_an_error(open_flow: OpenFlow) -> None:
-    from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+    from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
     async with open_flow(ECHO[1]) as flow:
         response = HttpResponse(HttpRequest(), lambda status, headers, body: True)

@@ -2,8 +2,8 @@
 
 import copy
 
-from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.nodes.network._mqtt_broker import PACKET_IDS, DeliveryIds
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
 
 
 def message(position, *, again=False):

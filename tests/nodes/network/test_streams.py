@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import HttpServer
+from vgd_kernel.toolkit.net.http import HttpServer
 
 pytestmark = pytest.mark.asyncio
 

@@ -11,7 +11,6 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js.values import to_number
 from vgd_kernel.nodes.parser._csv_reader import (
     CsvOptions,
     LegacyNames,
@@ -23,6 +22,7 @@ from vgd_kernel.nodes.parser._csv_reader import (
 from vgd_kernel.nodes.parser._csv_writer import RfcWriter
 from vgd_kernel.nodes.parser.csv import Csv
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node
+from vgd_kernel.toolkit.js.values import to_number
 
 
 async def run(config: dict[str, Any], *payloads: Any, **extra: Any) -> NodeOutcome:

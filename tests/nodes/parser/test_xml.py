@@ -10,10 +10,10 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.libraries import library
 from vgd_kernel.nodes.parser._xml import XmlWriter, read_xml
 from vgd_kernel.nodes.parser.xml import READING, WRITING, Xml, merged
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node
+from vgd_kernel.toolkit.js.libraries import library
 
 SAX = library(FakeContext(), "xml")
 HEAD = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>'

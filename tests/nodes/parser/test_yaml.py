@@ -13,10 +13,10 @@ from hypothesis import strategies as st
 
 from vgd_kernel.engine import start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.js.libraries import yaml_reader
 from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
 from vgd_kernel.nodes.parser.yaml import Yaml
 from vgd_kernel.testing import FakeContext, NodeOutcome, run_node
+from vgd_kernel.toolkit.js.libraries import yaml_reader
 
 parse_yaml = yaml_reader(FakeContext())
 

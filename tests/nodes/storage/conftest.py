@@ -13,10 +13,10 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.features.edge.files import LocalFiles
 from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.model import FlowDocument, clone, installed
-from vgd_kernel.model.telemetry.events import LogRecord, StatusChanged
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import LogRecord, StatusChanged
 
 
 @dataclass

@@ -15,9 +15,9 @@ import pytest
 
 from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.nodes.storage.watch import POLL_S, Watch, changes, scan
 from vgd_kernel.testing import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 
 def kinds(before: dict[str, Any], after: dict[str, Any]) -> dict[str, tuple[str, str]]:

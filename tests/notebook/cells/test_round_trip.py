@@ -4,8 +4,8 @@ import pytest
 from notebook_driver import Notebook
 
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.parameters import hints_of
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.builder.parameters import hints_of
 
 START = 'from vgd_kernel import Flow\n\nflow = Flow("x")\nflow'
 FEW = ["inject", "change", "switch", "filter rows", "plot", "mqtt-broker", "python"]

@@ -10,7 +10,6 @@ import pytest
 from drawing import end_kernel
 from pycrdt import Doc
 
-from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import FlowError
@@ -23,6 +22,7 @@ from vgd_kernel.notebook.drawn.record import FLOW_MIME
 from vgd_kernel.notebook.node_values import cell_code
 from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.ysync import read_entries, roots, write_entries
+from vgd_kernel.toolkit.convert.svg import draw
 
 FLOW = """from vgd_kernel import Flow
 

@@ -10,8 +10,8 @@ from notebook_driver import Notebook
 
 from vgd_kernel import Flow, col
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 pytestmark = pytest.mark.exhaustive
 

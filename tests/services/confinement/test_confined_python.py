@@ -15,9 +15,9 @@ import pytest
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Sandboxes
-from vgd_kernel.model.telemetry.events import LogRecord, StatusChanged
 from vgd_kernel.services.confinement.service import ForkedSandboxes
+from vgd_kernel.toolkit.security.confinement import CodeError, Policy, SandboxError, Sandboxes
+from vgd_kernel.toolkit.telemetry.events import LogRecord, StatusChanged
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -28,9 +28,9 @@ from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.registry import builtin_packages
-from vgd_kernel.model.security.confinement import FOLDER, OUTPUT, Policy
-from vgd_kernel.model.security.guard import NO_GUARD
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.security.confinement import FOLDER, OUTPUT, Policy
+from vgd_kernel.toolkit.security.guard import NO_GUARD
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 
@@ -394,6 +394,6 @@ async def test_no_builtin_type_reaches_what_it_did_not_declare(home, web, monkey
 
 async def test_a_wrong_declaration_would_be_noticed(home, web, monkeypatch):
     monkeypatch.setattr(Load, "spec", replace(Load.spec, reaches="nothing"))
-    for module in ("features.documents.nodes.load", "model.runtime.folders"):
+    for module in ("features.documents.nodes.load", "toolkit.runtime.folders"):
         monkeypatch.setattr(f"vgd_kernel.{module}.guard_of", lambda service: NO_GUARD)
     assert await reached_by(home, web, "load")

@@ -11,12 +11,12 @@ from vgd_kernel.features.ai.nodes._signatures import declared, signature_of
 from vgd_kernel.model import installed
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.security.confinement_rules import ALWAYS, WITH_FIELD, violation_of
 from vgd_kernel.nodes.function.python import Python
 from vgd_kernel.services.confinement.config import PLACES
 from vgd_kernel.services.confinement.entries import asked_by, confined
 from vgd_kernel.settings import read_settings
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.confinement_rules import ALWAYS, WITH_FIELD, violation_of
 
 
 def test_by_default_only_flows_that_ask_are_confined(tmp_path) -> None:

@@ -12,8 +12,8 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.js.kinds import ErrorValue, ObjectValue
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
+from vgd_kernel.toolkit.js.kinds import ErrorValue, ObjectValue
 
 surrogates = st.text(st.characters(codec=None, min_codepoint=0xD7FE, max_codepoint=0xE001))
 leaves = st.one_of(

@@ -8,8 +8,8 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue
 from vgd_kernel.services.contexts.local_files import LocalFiles, read_text, write_text
+from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue, ObjectValue
 
 json_values = st.recursive(
     st.none() | st.booleans() | st.integers(-(2**53), 2**53) | st.text(),

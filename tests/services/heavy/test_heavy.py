@@ -9,7 +9,6 @@ import pytest
 from ports import closed_port
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.cluster.dask_import import import_distributed
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
@@ -17,6 +16,7 @@ from vgd_kernel.services.heavy.pickling import pack, unpack
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.work import detach_requests, perform, restore_requests
 from vgd_kernel.testing import FakeContext
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
 
 @pytest.fixture

@@ -24,11 +24,11 @@ from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.toolkit.security.redaction import conceal
 
 pytestmark = pytest.mark.asyncio
 

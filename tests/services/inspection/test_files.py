@@ -6,8 +6,8 @@ import pytest
 
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.inspection.files import MAX_UPLOAD_BYTES, FlowFiles
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
 
 
 @pytest.fixture

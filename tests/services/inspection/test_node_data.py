@@ -11,7 +11,6 @@ import pyarrow as pa
 import pytest
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.inspection import Questions
 from vgd_kernel.services.inspection.node_data import (
     DataQuestions,
@@ -20,6 +19,7 @@ from vgd_kernel.services.inspection.node_data import (
     PortData,
     RetainedMessage,
 )
+from vgd_kernel.toolkit.security.redaction import conceal
 
 
 class Panel:

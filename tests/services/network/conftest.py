@@ -7,9 +7,9 @@ from collections.abc import Callable
 import pytest_asyncio
 from patience import PATIENCE_S
 
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse, HttpRoute
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, HttpRoute
 
 Handle = Callable[[HttpRequest, HttpResponse], None]
 

@@ -7,7 +7,7 @@ import pytest
 
 FIRST = """
 import asyncio, sys, threading
-from vgd_kernel.model.net.http import HttpCall
+from vgd_kernel.toolkit.net.http import HttpCall
 from vgd_kernel.services.network.http_client import AiohttpClient
 
 class SlowDisk:

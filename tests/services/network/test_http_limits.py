@@ -12,10 +12,10 @@ import zlib
 import pytest
 from waiting import until
 
-from vgd_kernel.model.net.http import HttpRoute
 from vgd_kernel.services.network import http_protocol, http_server
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_protocol import HEAD_BYTES
+from vgd_kernel.toolkit.net.http import HttpRoute
 
 pytestmark = pytest.mark.asyncio
 

@@ -5,8 +5,8 @@ import asyncio
 import pytest
 from patience import PATIENCE_S
 
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.services.network.http_protocol import FlowHttpProtocol, plain_head
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
 pytestmark = pytest.mark.asyncio
 

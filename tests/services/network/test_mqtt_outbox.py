@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import BrokerLimits
 from vgd_kernel.services.network.mqtt_outbox import MAX_DISCONNECTS, WAITING_LIMIT
 from vgd_kernel.services.network.mqtt_packets import Packet, PacketReader, read_publish
 from vgd_kernel.services.network.mqtt_session import Session
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttSubscription
 
 
 class Publisher:

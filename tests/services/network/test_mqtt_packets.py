@@ -9,7 +9,6 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_packets import (
     PacketReader,
@@ -19,6 +18,7 @@ from vgd_kernel.services.network.mqtt_packets import (
     read_publish,
 )
 from vgd_kernel.services.network.mqtt_session import Session
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
 
 
 @given(

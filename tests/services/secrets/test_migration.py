@@ -12,13 +12,13 @@ from servers import run_platform, settings_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.servers import log
 from vgd_kernel.features.servers.replica import Replica
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services import revisions
 from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database, opened
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 SCHEMAS = {"0.1.0": 8, "0.2.0": 12}
 

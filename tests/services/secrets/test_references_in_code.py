@@ -9,11 +9,11 @@ import pytest
 
 from vgd_kernel.features.hub.routes.plain_secrets import _moved
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import EXACT, Intake
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.security.redaction import redact
 
 VALUES = [
     'Zq7NEW"pw\\n$x{1}',

@@ -13,11 +13,11 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.states.origin import FILE, name_of_state
 from vgd_kernel.services.states.relocation import StateError, list_states, settle, take
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 RUN = "runs/report-20261224-093855-e476"
 

@@ -13,11 +13,11 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
 from vgd_kernel.features.deployments.store.replicas import CopyTable, PlacedCopy
 from vgd_kernel.features.deployments.store.state import StateTable
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.store.migrations import MIGRATIONS
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 FLOW = [{"id": "a", "type": "tab"}]
 
@@ -187,7 +187,7 @@ def test_what_was_committed_survives_kill_9(tmp_path):
         import os, signal, sys
         from pathlib import Path
         from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-        from vgd_kernel.model.distribution.placement import Placement
+        from vgd_kernel.toolkit.distribution.placement import Placement
         from vgd_kernel.services.store import Store
         store = Store(Path(sys.argv[1]))
         store[DeploymentTable].put(

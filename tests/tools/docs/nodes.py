@@ -10,13 +10,13 @@ from docs.tables import anchor, code, heading, table
 
 from vgd_kernel import Flow
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, methods
-from vgd_kernel.model.builder.parameters import ANNOTATIONS
-from vgd_kernel.model.builder.signatures import OPTIONS
-from vgd_kernel.model.builder.step_parameters import STEP_PARAMETERS
 from vgd_kernel.model.catalog.palette import palette
-from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.notebook.node_methods import signature_in, signature_text
+from vgd_kernel.toolkit.builder.names import FLOW_ATTRIBUTES, SUFFIX, attribute_name, methods
+from vgd_kernel.toolkit.builder.parameters import ANNOTATIONS
+from vgd_kernel.toolkit.builder.signatures import OPTIONS
+from vgd_kernel.toolkit.builder.step_parameters import STEP_PARAMETERS
+from vgd_kernel.toolkit.convert.svg import draw
 
 
 def pages() -> Iterator[tuple[str, str]]:

@@ -13,9 +13,9 @@ import vgd_kernel
 from vgd_kernel.features.deployments.notebook.deployment import Deployment
 from vgd_kernel.features.history.notebook.run_history import RunHistory
 from vgd_kernel.features.jobs.notebook.job import Job
-from vgd_kernel.model.builder.symbols import Symbol
 from vgd_kernel.notebook.live_run import LiveRun
 from vgd_kernel.notebook.node_ref import NodeRef
+from vgd_kernel.toolkit.builder.symbols import Symbol
 
 RETURNED = (NodeRef, LiveRun, Job, RunHistory, Deployment)
 """Types that users get from methods instead of importing them."""

@@ -19,9 +19,9 @@ from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.errors import ExpressionError, UnknownNodeError
 from vgd_kernel.model.message import UNDEFINED, Message, clone
-from vgd_kernel.model.runtime.hooks import ReceiveEvent, SendEvent
-from vgd_kernel.model.telemetry.events import BreakpointHit
-from vgd_kernel.model.values.expressions import Language, compile_expression
+from vgd_kernel.toolkit.runtime.hooks import ReceiveEvent, SendEvent
+from vgd_kernel.toolkit.telemetry.events import BreakpointHit
+from vgd_kernel.toolkit.values.expressions import Language, compile_expression
 
 LABEL = "vgd-debugger"
 

@@ -1,6 +1,6 @@
 """Registers a run's message hooks and calls them in order.
 
-See `vgd_kernel.model.runtime.hooks` for the API. The hot path never checks for hooks:
+See `vgd_kernel.toolkit.runtime.hooks` for the API. The hot path never checks for hooks:
 `Interception` is installed in ports and inputs when the first hook is added, and removed with the
 last.
 """
@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.signatures import read_signature
-from vgd_kernel.model.runtime.hooks import HOOKS, Hook
+from vgd_kernel.toolkit.python.signatures import read_signature
+from vgd_kernel.toolkit.runtime.hooks import HOOKS, Hook
 
 Then = Callable[[], None]
 Failed = Callable[[str | BaseException], None]

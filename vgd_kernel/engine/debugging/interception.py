@@ -2,8 +2,8 @@
 
 Without hooks, none of this code is on the hot path. With hooks, each port's send function is
 replaced (`closures.routed`) to call `Interception.send`, and each input is bound to the result of
-`receiving`. The steps and their order are Node-RED's; see `vgd_kernel.model.runtime.hooks`. Tracing
-uses the same mechanism, with or without hooks (`tracer`).
+`receiving`. The steps and their order are Node-RED's; see `vgd_kernel.toolkit.runtime.hooks`.
+Tracing uses the same mechanism, with or without hooks (`tracer`).
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.reporting.event_dispatch import Reports
 from vgd_kernel.engine.scheduling.ports import Outgoing, Route, Target
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.runtime.hooks import (
+from vgd_kernel.toolkit.runtime.hooks import (
     CompleteEvent,
     Destination,
     HookNode,

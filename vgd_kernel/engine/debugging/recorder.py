@@ -17,8 +17,8 @@ from vgd_kernel.engine.scheduling.clock import Clock
 from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.message import UNDEFINED, Message, as_given, clone, clone_value
-from vgd_kernel.model.runtime.context_stores import ScopeId
-from vgd_kernel.model.runtime.hooks import ReceiveEvent, SendEvent
+from vgd_kernel.toolkit.runtime.context_stores import ScopeId
+from vgd_kernel.toolkit.runtime.hooks import ReceiveEvent, SendEvent
 
 MAX_IN_TRANSIT = 100_000
 """Queued messages whose sender is remembered; older ones are recorded without a sender."""

@@ -11,7 +11,7 @@ from typing import Any, Literal, Self
 from vgd_kernel.model.document.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.message import UNDEFINED, Message, clone
-from vgd_kernel.model.values.serialize import from_jsonable, to_jsonable
+from vgd_kernel.toolkit.values.serialize import from_jsonable, to_jsonable
 
 VERSION = 1
 

@@ -12,7 +12,7 @@ from typing import Any
 from vgd_kernel.engine.scheduling.ports import Port
 from vgd_kernel.model.context import Emitted
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.python.results import is_message_list
+from vgd_kernel.toolkit.python.results import is_message_list
 
 Emit = Callable[..., None]
 """``emit(result, *, clone_first=False)``; see `vgd_kernel.model.context.Context.emit`."""

@@ -12,8 +12,8 @@ from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import UnknownNodeError
-from vgd_kernel.model.js.values import to_text, truthy
 from vgd_kernel.model.message import Message
+from vgd_kernel.toolkit.js.values import to_text, truthy
 
 LINK_IN = "link in"
 """Type of the nodes that can be called."""

@@ -16,7 +16,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.buffering import derived_id
+from vgd_kernel.toolkit.runtime.buffering import derived_id
 
 Counts = dict[int, int]
 """For each output, the position of the latest message that was sent for an input."""

@@ -11,8 +11,8 @@ from vgd_kernel.engine.reporting.readiness import is_source
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import Problem
-from vgd_kernel.model.python.code_analysis import with_import_advice
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.python.code_analysis import with_import_advice
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 IsEnd = Callable[[Mapping[str, Any]], bool]
 """Returns whether a node's entry is one of a message's destinations."""

@@ -23,10 +23,10 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.document.graphs import DONE, GraphShape
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.streaming import END, piece_of
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import canonical_type
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.llm.streaming import END, piece_of
 
 _SILENT = frozenset({"batch", "csv", "debug", "join", "rbe", "sort", "split", "switch", "xml"})
 """Synchronous node types that do not report completion for every message."""

@@ -25,8 +25,8 @@ from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.engine.scheduling.watchdog import is_node_error
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.batch_handler import Pipeline
-from vgd_kernel.model.telemetry.events import StatusChanged, StatusFill
+from vgd_kernel.toolkit.runtime.batch_handler import Pipeline
+from vgd_kernel.toolkit.telemetry.events import StatusChanged, StatusFill
 
 logger = logging.getLogger(__name__)
 

@@ -27,19 +27,19 @@ from vgd_kernel.engine.scheduling.ports import Port, Target
 from vgd_kernel.engine.state.context_loans import Loans, altered_keys, export_values
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.catalog.community import Host, Interest, PreloadedPackages, WatchState
-from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, Problem, field_problem, start_problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import Analysis
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.buffering import message_in
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
 from vgd_kernel.model.services import FlowLimits
-from vgd_kernel.model.telemetry.events import LogLevel
-from vgd_kernel.model.telemetry.faults import START_LIMIT_S
+from vgd_kernel.toolkit.distribution.shared_state import uses_global
+from vgd_kernel.toolkit.js.fast_path import Analysis
+from vgd_kernel.toolkit.runtime.buffering import message_in
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.telemetry.events import LogLevel
+from vgd_kernel.toolkit.telemetry.faults import START_LIMIT_S
 
 _LISTENING = frozenset({"http in", "tcp in", "tcp out", "udp in", "websocket-listener"})
 _IDLE_POLL_S = 0.02

@@ -33,27 +33,27 @@ from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.context import ContextStore, Scope, Send, Timer
-from vgd_kernel.model.distribution.placement import placement_of
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.llm.questions import AnswerHandler, Question
-from vgd_kernel.model.llm.streaming import Pieces
 from vgd_kernel.model.message import READ_FROM, Message, clone, clone_value
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.runtime.buffering import Deliveries, Release
-from vgd_kernel.model.runtime.platform_context import StreamObserver, UpstreamNode
-from vgd_kernel.model.security.confinement import TRUSTED
-from vgd_kernel.model.security.confinement_rules import is_allowed
-from vgd_kernel.model.security.guard import Guard
-from vgd_kernel.model.telemetry.events import (
+from vgd_kernel.toolkit.distribution.placement import placement_of
+from vgd_kernel.toolkit.llm.questions import AnswerHandler, Question
+from vgd_kernel.toolkit.llm.streaming import Pieces
+from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release
+from vgd_kernel.toolkit.runtime.platform_context import StreamObserver, UpstreamNode
+from vgd_kernel.toolkit.security.confinement import TRUSTED
+from vgd_kernel.toolkit.security.confinement_rules import is_allowed
+from vgd_kernel.toolkit.security.guard import Guard
+from vgd_kernel.toolkit.telemetry.events import (
     DebugMessage,
     Displayed,
     LogLevel,
     StatusFill,
     StatusShape,
 )
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 ServiceT = TypeVar("ServiceT")
 
@@ -491,7 +491,7 @@ class NodeContext(CooperationMixin):
     def graph_steps(self) -> GraphSteps:
         return GraphSteps(self._components, self.id)
 
-    # `vgd_kernel.model.runtime.platform_context.ObserverContext`
+    # `vgd_kernel.toolkit.runtime.platform_context.ObserverContext`
 
     def configs(self) -> Mapping[str, Node]:
         plans = {id: node.plan.config for id, node in self._components.nodes.items()}

@@ -11,7 +11,7 @@ from vgd_kernel.engine.state import resumed_loops as loops
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.engine.state.stale_locks import listed_names, neighbors, release_stale_locks
 from vgd_kernel.model.document.wiring import reachable
-from vgd_kernel.model.js.fast_path import may_keep_objects
+from vgd_kernel.toolkit.js.fast_path import may_keep_objects
 
 _REPAIR = (
     "If restored state blocks a deployment, `vgd start NAME --clear-context KEY` deletes a key, "

@@ -19,7 +19,7 @@ from vgd_kernel.engine.execution.upstream import is_working
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.ports import Inbox, Target
 from vgd_kernel.model.message import SENDER, Message, clone
-from vgd_kernel.model.telemetry.events import StatusChanged
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 MAX_ATTEMPTS = 100_000
 """The maximum number of unfinished messages to remember, as in a flow's queue by default."""

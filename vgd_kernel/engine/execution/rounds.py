@@ -12,7 +12,7 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.branches import Branch
+from vgd_kernel.toolkit.runtime.branches import Branch
 
 Slot = tuple[Branch, str | None]
 """A missing branch and the ID that its message will have; None if any ID will do."""

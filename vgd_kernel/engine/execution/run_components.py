@@ -27,7 +27,7 @@ from vgd_kernel.engine.scheduling.timers import Timers
 from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.platform_context import StreamObserver
+from vgd_kernel.toolkit.runtime.platform_context import StreamObserver
 
 Closer = Callable[[], Awaitable[None] | None]
 

@@ -18,8 +18,9 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.security.confinement import (
+from vgd_kernel.system.paths import is_plain_name, may_be_inside
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.security.confinement import (
     FOLDER,
     OUTPUT,
     TRUSTED,
@@ -27,8 +28,7 @@ from vgd_kernel.model.security.confinement import (
     SandboxError,
     how_to_grant,
 )
-from vgd_kernel.model.security.guard import Guard
-from vgd_kernel.system.paths import is_plain_name, may_be_inside
+from vgd_kernel.toolkit.security.guard import Guard
 
 OUTPUT_FOLDER = "output"
 

@@ -18,7 +18,8 @@ from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.snapshot import is_plain
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import FlowError, Problem
-from vgd_kernel.model.llm.questions import (
+from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
+from vgd_kernel.toolkit.llm.questions import (
     DURABLE_PREFIX,
     MAX_OPEN,
     QUESTION,
@@ -26,10 +27,9 @@ from vgd_kernel.model.llm.questions import (
     Question,
     UnknownQuestionError,
 )
-from vgd_kernel.model.llm.streaming import Follower, Piece, Pieces
-from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.llm.streaming import Follower, Piece, Pieces
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 BACKLOG = 8
 """Messages per concurrency slot that a node buffers before sources wait, so it never starves."""
@@ -346,7 +346,7 @@ def to_record(question: Question) -> dict[str, Any]:
 
 
 class OpenQuestions:
-    """One node's pending questions to users; implements `vgd_kernel.model.llm.questions.People`.
+    """One node's pending questions to users; implements `vgd_kernel.toolkit.llm.questions.People`.
 
     Attributes:
         go_on: The node's handler for an answer.

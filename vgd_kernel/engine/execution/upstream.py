@@ -9,8 +9,8 @@ from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.wiring import wires_of
-from vgd_kernel.model.runtime.branches import Upstream, is_step, leading_to
-from vgd_kernel.model.runtime.platform_context import UpstreamNode
+from vgd_kernel.toolkit.runtime.branches import Upstream, is_step, leading_to
+from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
 
 
 def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:

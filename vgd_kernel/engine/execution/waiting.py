@@ -26,8 +26,8 @@ from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import SENDER, Message
-from vgd_kernel.model.runtime.branches import START, Branch, Upstream, branches_of, merge_messages
-from vgd_kernel.model.telemetry.events import StatusChanged
+from vgd_kernel.toolkit.runtime.branches import START, Branch, Upstream, branches_of, merge_messages
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 MAX_ROUNDS = 100_000
 """The maximum number of events that wait at one step, as in a flow's queue by default."""

@@ -39,8 +39,8 @@ from vgd_kernel.engine.scheduling.scheduler import Scheduler
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 _MOVE_MATTERS = re.compile(r"function|switch|inject|exec|link call|http req|mqtt|tcp|udp|websocket")
 """The types that lose something when they restart."""

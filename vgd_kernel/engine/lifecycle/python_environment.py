@@ -7,8 +7,8 @@ from typing import Any
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import Installation, PythonEnvironments, declarations
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.environment import Installation, PythonEnvironments, declarations
 
 
 async def open_installation(

@@ -49,15 +49,15 @@ from vgd_kernel.model.errors import (
     QueueFullError,
     start_problem,
 )
-from vgd_kernel.model.js.inspection import inspect
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.python.environment import Installation, python_sources
-from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.batch_handler import Pipeline
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.security.confinement_rules import check_allowed
-from vgd_kernel.model.telemetry.events import status_arguments
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.python.environment import Installation, python_sources
+from vgd_kernel.toolkit.python.libraries import need_libraries
+from vgd_kernel.toolkit.runtime.batch_handler import Pipeline
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.confinement_rules import check_allowed
+from vgd_kernel.toolkit.telemetry.events import status_arguments
 
 MAX_UNSHARED = 2
 """With more wires than this, several receivers may share one clone."""

@@ -18,8 +18,8 @@ from typing import Any
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.run import Run
-from vgd_kernel.model.llm.streaming import piece_of
-from vgd_kernel.model.telemetry.events import (
+from vgd_kernel.toolkit.llm.streaming import piece_of
+from vgd_kernel.toolkit.telemetry.events import (
     BreakpointHit,
     DebugMessage,
     Event,
@@ -27,7 +27,7 @@ from vgd_kernel.model.telemetry.events import (
     StatusChanged,
     shown_status,
 )
-from vgd_kernel.model.values.preview import preview
+from vgd_kernel.toolkit.values.preview import preview
 
 FRAMES_PER_SECOND = 20
 """Fast enough to look smooth, while limiting the browser's work."""

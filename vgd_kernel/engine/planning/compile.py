@@ -32,8 +32,8 @@ from vgd_kernel.model.errors import NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
-from vgd_kernel.model.security.literal_secrets import conceal_literals
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
+from vgd_kernel.toolkit.security.literal_secrets import conceal_literals
 
 
 @dataclass(frozen=True, slots=True)

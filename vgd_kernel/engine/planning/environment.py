@@ -19,11 +19,11 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.expand import Expanded, environment_pairs
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.security.redaction import conceal
-from vgd_kernel.model.values.typed_inputs import constant_input, with_exact_integer
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.security.redaction import conceal
+from vgd_kernel.toolkit.values.typed_inputs import constant_input, with_exact_integer
 
 logger = logging.getLogger(__name__)
 

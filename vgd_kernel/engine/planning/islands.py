@@ -1,7 +1,7 @@
 """Decides which tabs run in Node-RED's runtime, and which of their nodes stay in Python.
 
 A tab is an *island* if it has a community node, or a node whose result may differ in Python
-(`model.js.fast_path`). So is every tab that shares links, connections or the global context with
+(`toolkit.js.fast_path`). So is every tab that shares links, connections or the global context with
 one. Node-RED's own code runs the core nodes of an island. A node stays in Python if Node-RED lacks
 it, or lacks something that the run promises for it (`Guarantees`).
 """
@@ -16,12 +16,12 @@ from typing import Any, Literal, NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.model.catalog.community import Guest, NodeRedDemand, NodeRedRuntime
-from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in, uses_global
 from vgd_kernel.model.document.expand import LISTENERS, SUBFLOW_PREFIX
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.js.fast_path import (
+from vgd_kernel.toolkit.distribution.shared_state import calls_by_name, texts_in, uses_global
+from vgd_kernel.toolkit.js.fast_path import (
     Analysis,
     Difference,
     may_keep_objects,

@@ -16,7 +16,7 @@ from vgd_kernel.engine.scheduling.clock import Clock
 from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowError, Problem, ThrownError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.telemetry.events import (
+from vgd_kernel.toolkit.telemetry.events import (
     Event,
     LoggedValue,
     LogLevel,

@@ -22,15 +22,15 @@ from importlib.util import find_spec
 from pathlib import Path
 
 from vgd_kernel.engine.delivery.running_node import RunningNode
-from vgd_kernel.model.python.code_analysis import (
+from vgd_kernel.toolkit.python.code_analysis import (
     certain_imports,
     may_provide_modules,
     missing_module,
 )
-from vgd_kernel.model.python.environment import Installation, python_sources
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import shown_status
-from vgd_kernel.model.telemetry.faults import START_LIMIT_S, Fault, FaultKind
+from vgd_kernel.toolkit.python.environment import Installation, python_sources
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import shown_status
+from vgd_kernel.toolkit.telemetry.faults import START_LIMIT_S, Fault, FaultKind
 
 GRACE_S = 1.0
 """Time for a source that does not report its readiness to fail; a refusal takes milliseconds."""

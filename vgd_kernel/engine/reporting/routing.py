@@ -16,8 +16,8 @@ from vgd_kernel.engine.planning.compile import Plan
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message, clone
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.runtime.receipts import Receipt, route_behind
-from vgd_kernel.model.values.deferred import computed
+from vgd_kernel.toolkit.runtime.receipts import Receipt, route_behind
+from vgd_kernel.toolkit.values.deferred import computed
 
 MAX_CATCHES = 10
 """Node-RED's limit on how often one message may return to the node that failed on it."""
@@ -239,7 +239,7 @@ def _uses(user: RunningNode, config: RunningNode) -> bool:
 
 
 class Receipts:
-    """Routes receipts for the current wires; see `vgd_kernel.model.runtime.receipts`.
+    """Routes receipts for the current wires; see `vgd_kernel.toolkit.runtime.receipts`.
 
     Attributes:
         is_used: A node wants receipts, so this table must be rebuilt when wires change.

@@ -21,7 +21,7 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.scheduling.clock import Clock, TimerHandle
 from vgd_kernel.engine.scheduling.ports import Outgoing, Route, Target
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.telemetry.tracing import TRACE_KEY, Span, TraceContext, Tracing
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_KEY, Span, TraceContext, Tracing
 
 MAX_SPANS = 20_000
 """About 10 MB."""

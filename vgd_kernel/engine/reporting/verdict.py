@@ -12,10 +12,10 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from vgd_kernel.model.document.node_names import display_name
-from vgd_kernel.model.python.code_analysis import with_import_advice
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import LogRecord
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.python.code_analysis import with_import_advice
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 State = Literal["ready", "running", "listening", "finished", "failed", "stopped"]
 

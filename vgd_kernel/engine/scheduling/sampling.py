@@ -24,7 +24,7 @@ from typing import Any
 
 from vgd_kernel.engine.scheduling.ports import Target
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
-from vgd_kernel.model.values.preview import preview
+from vgd_kernel.toolkit.values.preview import preview
 
 INTERVAL_S = 0.01
 """Mean time between two timed chunks: 60 us of work each, so 0.6 % of a core at most."""
@@ -57,7 +57,7 @@ class Samples:
         cpu_s: The estimated seconds that the queue spent on the node.
         sized: The number of messages measured.
         bytes: Their total size.
-        seen: A preview of one of them as it arrived (`model.values.preview`), or None.
+        seen: A preview of one of them as it arrived (`toolkit.values.preview`), or None.
         seen_s: The `perf_counter` time of that preview.
         totals: The node's custom counters, by name.
     """

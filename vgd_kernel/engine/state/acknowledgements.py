@@ -43,9 +43,9 @@ from vgd_kernel.engine.scheduling.streams import MessageStream
 from vgd_kernel.engine.scheduling.timers import QueuedCall
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.net.http import HttpResponse
-from vgd_kernel.model.runtime.buffering import Release, group_in, loss_in, message_in
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.net.http import HttpResponse
+from vgd_kernel.toolkit.runtime.buffering import Release, group_in, loss_in, message_in
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 PENDING, RECEIPTS, DEAD_LETTERS = ":pending", ":receipts", ":dead-letters"
 """Names of the run's own logs, beside those of the nodes."""

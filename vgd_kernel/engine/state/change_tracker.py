@@ -21,8 +21,8 @@ from vgd_kernel.engine.state.acknowledgements import DEAD_LETTERS, PENDING, RECE
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
 from vgd_kernel.engine.state.snapshot import HELD, linked_keys
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpResponse
-from vgd_kernel.model.runtime.buffering import Backlog, placeholder
+from vgd_kernel.toolkit.net.http import HttpResponse
+from vgd_kernel.toolkit.runtime.buffering import Backlog, placeholder
 
 logger = logging.getLogger(__name__)
 

@@ -16,7 +16,7 @@ from vgd_kernel.engine.state.context_store import CommittedStore, NamedStore
 from vgd_kernel.engine.state.contexts import RUN, Contexts
 from vgd_kernel.engine.state.snapshot import has_live_object, linked_keys
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.model.runtime.context_stores import ScopeId
+from vgd_kernel.toolkit.runtime.context_stores import ScopeId
 
 
 @dataclass(slots=True)

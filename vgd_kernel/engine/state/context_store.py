@@ -16,15 +16,15 @@ from typing import Any, Protocol
 from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError, VgdError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.runtime.context_stores import (
+from vgd_kernel.toolkit.runtime.context_stores import (
     COMMIT_LIMIT_S,
     REPLICATED,
     ContextBackend,
     Mirror,
     ScopeId,
 )
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.typed_inputs import split_store
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.typed_inputs import split_store
 
 _PARENT = "$parent."
 _NOTHING: Mapping[str, Any] = MappingProxyType({})
@@ -210,7 +210,7 @@ class NamedStore:
             for key in gone:
                 self.on_set(scope, key)
 
-    # `vgd_kernel.model.runtime.context_stores.MirroredStore`
+    # `vgd_kernel.toolkit.runtime.context_stores.MirroredStore`
 
     @property
     def writes_through(self) -> bool:
@@ -409,7 +409,7 @@ class _Commit:
 
 
 class CommittedStore(NamedStore):
-    """The ``replicated`` store (`model.runtime.context_stores`), which saves on every set.
+    """The ``replicated`` store (`toolkit.runtime.context_stores`), which saves on every set.
 
     One save runs at a time. Values set in the meantime are batched into the next save, so commits
     add latency without limiting throughput.

@@ -19,11 +19,16 @@ from vgd_kernel.engine.state.context_store import (
 from vgd_kernel.engine.state.snapshot import HELD, fingerprint, make_snapshot
 from vgd_kernel.model.context import DEFAULT_STORE, Scope
 from vgd_kernel.model.document.expand import Expanded
-from vgd_kernel.model.js.kinds import exact_copy
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.runtime.buffering import group_in, message_in
-from vgd_kernel.model.runtime.context_stores import REPLICATED, ContextBackend, ScopeId, is_declared
+from vgd_kernel.toolkit.js.kinds import exact_copy
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.runtime.buffering import group_in, message_in
+from vgd_kernel.toolkit.runtime.context_stores import (
+    REPLICATED,
+    ContextBackend,
+    ScopeId,
+    is_declared,
+)
 
 logger = logging.getLogger(__name__)
 

@@ -10,10 +10,10 @@ from typing import NamedTuple
 
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.state.stale_locks import call_targets, neighbors
-from vgd_kernel.model.distribution.shared_state import texts_in
 from vgd_kernel.model.document.expand import LISTENERS
 from vgd_kernel.model.document.wiring import reachable
-from vgd_kernel.model.js.fast_path import differences
+from vgd_kernel.toolkit.distribution.shared_state import texts_in
+from vgd_kernel.toolkit.js.fast_path import differences
 
 SKIPPED = (
     "The loop that it starts continues with its saved message, so it sends none now. If its "

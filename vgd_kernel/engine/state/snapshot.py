@@ -15,9 +15,9 @@ from collections.abc import Mapping
 from itertools import islice
 from typing import Any
 
-from vgd_kernel.model.js.kinds import Lent, ObjectValue, exact_copy, subclass_of
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.toolkit.js.kinds import Lent, ObjectValue, exact_copy, subclass_of
+from vgd_kernel.toolkit.values.table_values import native_value
 
 logger = logging.getLogger(__name__)
 

@@ -20,10 +20,12 @@ from typing import Any, NamedTuple
 from vgd_kernel.engine.planning.compile import NodePlan
 from vgd_kernel.engine.state.context_store import NamedStore
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
-from vgd_kernel.model.distribution.shared_state import calls_by_name, texts_in
 from vgd_kernel.model.document.wiring import reachable
 from vgd_kernel.model.errors import ExpressionError, VgdError
-from vgd_kernel.model.js.context_writes import (
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.model.services import JavaScriptFactory
+from vgd_kernel.toolkit.distribution.shared_state import calls_by_name, texts_in
+from vgd_kernel.toolkit.js.context_writes import (
     COMPUTED,
     CONNECTING,
     ContextWrites,
@@ -33,10 +35,8 @@ from vgd_kernel.model.js.context_writes import (
     Write,
     constant,
 )
-from vgd_kernel.model.js.kinds import ObjectValue
-from vgd_kernel.model.js.libraries import process_engine
-from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.services import JavaScriptFactory
+from vgd_kernel.toolkit.js.kinds import ObjectValue
+from vgd_kernel.toolkit.js.libraries import process_engine
 
 _CALLERS = frozenset(
     {"delay", "exec", "file", "file in", "http request", "link call", "tcp request"}

@@ -16,8 +16,8 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.security.guard import hosts_named
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.security.guard import hosts_named
 
 MAX_LENGTH = 8192
 """Maximum characters of an address; web servers accept no longer request line."""

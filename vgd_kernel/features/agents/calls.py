@@ -15,8 +15,8 @@ from typing import Any, Literal, Protocol
 from vgd_kernel.features.agents.addresses import Address
 from vgd_kernel.model.errors import CallError
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.circuits import BreakerPolicy
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.toolkit.runtime.circuits import BreakerPolicy
+from vgd_kernel.toolkit.security.redaction import redact
 
 MEGABYTE = 1024 * 1024
 
@@ -114,7 +114,7 @@ class Reply:
     Attributes:
         properties: Further properties for the message, such as ``statusCode`` or ``task``.
         is_cached: The target was not asked, so this says nothing about its health.
-        parts: The whole answer, for `vgd_kernel.model.llm.tools.ToolResult.parts`.
+        parts: The whole answer, for `vgd_kernel.toolkit.llm.tools.ToolResult.parts`.
     """
 
     payload: Any

@@ -17,7 +17,7 @@ from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Targe
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 
 class Link(Protocol):

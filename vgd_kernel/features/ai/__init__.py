@@ -1,13 +1,13 @@
 """Language models in flows: chats, agents with tools, and LangGraph graphs.
 
 Slow nodes share one contract (`model.context.Cooperation`): a concurrency limit, an output
-order, cancellation of a single message, streamed answers (`vgd_kernel.model.llm.streaming`) and a
+order, cancellation of a single message, streamed answers (`vgd_kernel.toolkit.llm.streaming`) and a
 client shared through a config node. The *chat model* node owns that client. Every source of tools
 (a wired part of a flow, an MCP server, an A2A agent) shares a ``Toolbox``
-(`vgd_kernel.model.llm.tools`), so an agent uses them all alike. Once retrieved text has entered a
+(`vgd_kernel.toolkit.llm.tools`), so an agent uses them all alike. Once retrieved text has entered a
 conversation, a tool that changes something needs a person's approval.
 
-Nothing runs while a person is asked (`vgd_kernel.model.llm.questions`). The question keeps the
+Nothing runs while a person is asked (`vgd_kernel.toolkit.llm.questions`). The question keeps the
 message and the progress as plain data in the node's state, which is persisted and moves with a
 deployment. A drawn graph is cut out of the wires when the flow is compiled (`graph_model`);
 LangGraph picks the next step, and the steps remain ordinary nodes of the run.

@@ -17,8 +17,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.model.llm.tools import Tool
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.llm.tools import Tool
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 Turn = dict[str, Any]
 """One message of a conversation, as plain data.

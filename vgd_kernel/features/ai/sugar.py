@@ -4,7 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.builder.parameters import Parameter, Sugar
+from vgd_kernel.toolkit.builder.parameters import Parameter, Sugar
 
 
 def json_text(value: Any) -> Any:

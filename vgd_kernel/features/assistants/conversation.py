@@ -22,8 +22,8 @@ from vgd_kernel.features.assistants.flow_tools import TOOLS, edit_open_flow
 from vgd_kernel.model import Context, Message, Node, NodeSpec
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.llm.tools import Tool, ToolResult
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.tools import Tool, ToolResult
 
 AGENT, ANSWER = "assistant:agent", "assistant:answer"
 _TAB, _TOOLBOX = "assistant:tab", "assistant:tools"

@@ -12,8 +12,6 @@ from functools import cached_property
 from typing import Any
 
 from vgd_kernel.features.assistants.privacy import PRIVATE_FIELDS, Privacy
-from vgd_kernel.model.builder.defaults import first_tab, free_position, new_tab, start_behind
-from vgd_kernel.model.builder.names import resolve_type
 from vgd_kernel.model.catalog.palette import describe, palette
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.layout import STEP_X, is_placed
@@ -23,9 +21,11 @@ from vgd_kernel.model.field_modes import layout_of, with_implied_modes
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
 from vgd_kernel.model.registry import Registry, entry_name, has_type
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE
-from vgd_kernel.model.security.literal_secrets import literals_in, references_in
-from vgd_kernel.model.security.secret_stripping import with_secrets
+from vgd_kernel.toolkit.builder.defaults import first_tab, free_position, new_tab, start_behind
+from vgd_kernel.toolkit.builder.names import resolve_type
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
+from vgd_kernel.toolkit.security.literal_secrets import literals_in, references_in
+from vgd_kernel.toolkit.security.secret_stripping import with_secrets
 
 _LAYOUT = frozenset({"x", "y", "w", "h", "l", "style"})
 

@@ -9,8 +9,8 @@ from typing import Annotated, Any, Protocol
 from pydantic import Field
 
 from vgd_kernel.model import installed
-from vgd_kernel.model.builder.names import did_you_mean, nearest, snake_case
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.builder.names import did_you_mean, nearest, snake_case
 
 CanvasId = Annotated[
     str, Field(description="An id from list_open_flows; not needed if only one flow is open.")

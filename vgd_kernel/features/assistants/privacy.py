@@ -10,15 +10,15 @@ from typing import Any
 from vgd_kernel.model.checks.secrets import secrets_in_text
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.literal_secrets import (
+from vgd_kernel.toolkit.security.literal_secrets import (
     SHORTEST,
     is_secret_name,
     is_typed_as_text,
     literals_in,
     looks_secret,
 )
-from vgd_kernel.model.security.redaction import REDACTED, redact
-from vgd_kernel.model.security.secret_stripping import without_secrets
+from vgd_kernel.toolkit.security.redaction import REDACTED, redact
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 PRIVATE_FIELDS = frozenset({"credentials", "snapshot", "vgd"})
 """A model neither reads nor writes them; ``vgd`` holds pins and test cases."""

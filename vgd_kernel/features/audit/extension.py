@@ -26,8 +26,8 @@ from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.audit.search import Subject, subject_of
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.settings import state_folder
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 MAX_NAME_LENGTH = 200
 

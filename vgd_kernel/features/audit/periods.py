@@ -12,7 +12,7 @@ import re
 from datetime import datetime, timedelta
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.times import parse_duration
+from vgd_kernel.toolkit.units.times import parse_duration
 
 _WEEKDAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _MONTHS = (

@@ -10,8 +10,8 @@ from vgd_kernel.features.backup.command import BackupCommand
 from vgd_kernel.features.backup.plans import read_plan, write_plan
 from vgd_kernel.features.hub.spaces.hub_note import HubNote
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.settings import process_environment
+from vgd_kernel.toolkit.units.sizes import size_text
 
 logger = logging.getLogger("vgd_server.hub.chores")  # logging configurations name it
 

@@ -39,7 +39,7 @@ class HubPlan(BaseModel):
     """The schedule and options of a hub's backups.
 
     Attributes:
-        cron: See `vgd_kernel.model.units.cron`.
+        cron: See `vgd_kernel.toolkit.units.cron`.
         timezone: The IANA time zone of the schedule.
         order: Relative paths in it start at the hub's folder.
         since: The time of the plan's creation or last run, in seconds since the epoch.

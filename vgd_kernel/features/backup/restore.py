@@ -27,7 +27,6 @@ from vgd_kernel.features.backup.targets import Target, moved, refuse_occupied
 from vgd_kernel.features.hub.spaces.home import Account, find_account
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.security.authority import Authority
@@ -37,6 +36,7 @@ from vgd_kernel.services.states.relocation import correct_runs
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import is_root
 from vgd_kernel.system.sqlite import lock, opened
+from vgd_kernel.toolkit.units.sizes import size_text
 
 REVISIONS = "revisions.sqlite"
 

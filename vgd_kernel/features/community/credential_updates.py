@@ -19,9 +19,9 @@ from typing import Any, Protocol
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import entry_name, installed
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
+from vgd_kernel.toolkit.security.redaction import conceal
 
 Values = dict[str, Any]
 

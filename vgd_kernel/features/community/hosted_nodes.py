@@ -18,9 +18,9 @@ from vgd_kernel.model.flow import Entry, strings_in
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, config_references
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.runtime.platform_context import PlatformContext
-from vgd_kernel.model.telemetry.events import StatusFill
 from vgd_kernel.services.nodejs.process import Ending
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext
+from vgd_kernel.toolkit.telemetry.events import StatusFill
 
 MAX_EXITS = 3
 """A message fails after this many processes have died with it and no cause was found."""

@@ -20,11 +20,11 @@ import httptools
 
 from vgd_kernel.features.community.web_sockets import Handover, relay_socket
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.layers import NEXT, adding_headers
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import MAX_IDLE, Streams, refuse
 from vgd_kernel.system.sockets import connect_privately
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 ADMIN_S = 30.0
 """The timeout for a form's admin route; some routes scan a network."""

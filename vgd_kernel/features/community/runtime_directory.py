@@ -13,9 +13,9 @@ from typing import Any
 from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.features.community.web_routes import WebRoutes
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.nodejs.process import Launch
 from vgd_kernel.system.sockets import private_address
+from vgd_kernel.toolkit.net.http import HttpServer
 
 LOADING = 3
 """The factor for the heartbeat timeout while packages load, which blocks Node.js."""

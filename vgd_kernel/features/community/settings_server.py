@@ -17,7 +17,6 @@ from typing import Any
 from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.features.community.installation import SCRIPTS, Installation
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.layers import Layer, as_prefix, only_below
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
@@ -26,6 +25,7 @@ from vgd_kernel.services.nodejs.process import Launch, NodeProcess
 from vgd_kernel.system.process import Restarts
 from vgd_kernel.system.sockets import private_address
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 logger = logging.getLogger(__name__)
 

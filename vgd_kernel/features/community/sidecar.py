@@ -36,19 +36,19 @@ from vgd_kernel.features.community.runtime_directory import LOADING, RuntimeDire
 from vgd_kernel.features.community.sidecar_handlers import Reports, with_live_parts
 from vgd_kernel.features.community.web_routes import early_claims
 from vgd_kernel.model.catalog.community import EndsWhenIdle, Guest, RunView, WatchState
-from vgd_kernel.model.distribution.shared_state import uses_global
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
-from vgd_kernel.model.js.kinds import overwrite
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.node import Node, Receive
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER, module_folder
-from vgd_kernel.model.runtime.platform_context import PlatformContext
-from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.services.nodejs.process import Ending, Handlers, NodeProcess
 from vgd_kernel.system.process import Restarts
+from vgd_kernel.toolkit.distribution.shared_state import uses_global
+from vgd_kernel.toolkit.js.kinds import overwrite
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, module_folder
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext
+from vgd_kernel.toolkit.security.module_rules import module_rules
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.catalogue import Catalogue

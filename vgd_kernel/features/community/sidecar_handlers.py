@@ -9,13 +9,13 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.model.catalog.community import RunView
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.js.kinds import ObjectValue
-from vgd_kernel.model.js.values import to_json_text, to_text
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse
-from vgd_kernel.model.runtime.platform_context import PlatformContext
-from vgd_kernel.model.telemetry.events import LoggedValue, LogLevel, StatusFill, StatusShape
 from vgd_kernel.services.nodejs.process import Handlers
+from vgd_kernel.toolkit.js.kinds import ObjectValue
+from vgd_kernel.toolkit.js.values import to_json_text, to_text
+from vgd_kernel.toolkit.net.http import Body, HttpRequest, HttpResponse
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext
+from vgd_kernel.toolkit.telemetry.events import LoggedValue, LogLevel, StatusFill, StatusShape
 
 _FILLS: dict[str, StatusFill] = {"gray": "grey", **{fill: fill for fill in get_args(StatusFill)}}
 _SHAPES = get_args(StatusShape)

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import Any, Self
 
 from vgd_kernel.model.flow import strings_in
-from vgd_kernel.model.security.module_rules import passes
+from vgd_kernel.toolkit.security.module_rules import passes
 
 _CODE_FIELDS = ("func", "initialize", "finalize")
 _USES_GLOBAL = re.compile(r"\bglobal(Context)?\b")

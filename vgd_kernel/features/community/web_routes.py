@@ -10,11 +10,11 @@ from typing import Any
 from vgd_kernel.features.community.http_proxy import Relay
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.net.http import AsgiApp, HttpRoute, HttpServer
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, HttpServer
 
 logger = logging.getLogger(__name__)
 

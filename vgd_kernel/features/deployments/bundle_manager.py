@@ -21,10 +21,10 @@ from vgd_kernel.features.environments.local import LocalEnvironments
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.transfer import send_file, send_wheel
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.model.python.environment import Entries
 from vgd_kernel.services.cluster.card import ENVIRONMENTS
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.python.environment import Entries
 
 
 class BundleManager:

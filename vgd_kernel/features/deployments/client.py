@@ -16,9 +16,9 @@ from vgd_kernel.features.deployments.device_values import ValuesByDevice
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.telemetry.faults import SOURCES_S, shown
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, environment_strings, url_path
+from vgd_kernel.toolkit.telemetry.faults import SOURCES_S, shown
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:  # listing deployments needs neither the node API nor the engine
     from vgd_kernel.engine.planning.differences import DeployKind
@@ -72,7 +72,8 @@ class DeploymentCalls(BaseClient):
             name: The deployment name.
             entries: The flow's entries.
             placement: The worker requirements: ``labels``, ``resources``, ``replicas``,
-                ``partition_key``; see `vgd_kernel.model.distribution.placement`. Unchanged if None.
+                ``partition_key``; see `vgd_kernel.toolkit.distribution.placement`. Unchanged if
+                None.
             environment: Environment variables for the nodes. Unchanged if None.
             strict: Do not start the flow if it has any problem. The current revision keeps running.
             kind: What to restart in a running deployment.
@@ -87,8 +88,8 @@ class DeploymentCalls(BaseClient):
             device_secrets: Secrets by device name.
         """
         from vgd_kernel.features.deployments.own_secrets import with_own_secrets  # reads settings
-        from vgd_kernel.model.python.environment import ENVIRONMENT_TYPE
         from vgd_kernel.model.registry import installed
+        from vgd_kernel.toolkit.python.environment import ENVIRONMENT_TYPE
 
         entries = with_own_secrets(self, entries)
         body: Json = {"flow": installed().pinned(entries), "strict": strict, "kind": kind}
@@ -238,7 +239,7 @@ class DeploymentCalls(BaseClient):
         Unless the timeout is 0, this also waits for sources that are still starting. They have
         their own timeout. So does the build of a Python environment; ``note`` gets its progress.
         """
-        from vgd_kernel.model.python.environment import build_progress
+        from vgd_kernel.toolkit.python.environment import build_progress
 
         timeout_s = to_seconds(timeout_s)
         deadline = time.monotonic() + timeout_s

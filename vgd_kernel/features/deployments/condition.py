@@ -12,7 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet
-from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
+from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 
 Json = dict[str, Any]
 

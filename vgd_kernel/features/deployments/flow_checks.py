@@ -8,8 +8,8 @@ from typing import Any
 
 from vgd_kernel.features.deployments.partitions import check_replicas, cut
 from vgd_kernel.model.checks.view import Entry, View, make_problem
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, Problem
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 _IN_TEXT = re.compile(
     r"\b(flow|global)_?\s*\.\s*(?:get|set|keys)\b"  # code of function and python nodes

@@ -6,8 +6,8 @@ from collections.abc import Sequence
 from typing import Any, Literal
 
 from vgd_kernel.features.deployments.replicas import Copy, Device, ReplicaSet
-from vgd_kernel.model.telemetry.faults import failures, summarize
 from vgd_kernel.services.cluster.card import describe_labels
+from vgd_kernel.toolkit.telemetry.faults import failures, summarize
 
 State = Literal["failing", "offline", "starting", "running", "stopped"]
 

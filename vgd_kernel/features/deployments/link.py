@@ -16,12 +16,12 @@ from vgd_kernel.features.deployments.heartbeat import is_running, watch_heartbea
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES
 from vgd_kernel.model import errors
 from vgd_kernel.model.errors import FlowError, VgdError, WorkerLostError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import PROTOCOL, WorkerCard
 from vgd_kernel.services.network.tunnel import Streams, enter_tunnel, open_tunnel
 from vgd_kernel.services.security.handshake_errors import JOIN, tls_reason
 from vgd_kernel.system.rpc import PendingRequests
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait, wait_for_event
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import DialedDevice

@@ -1,6 +1,6 @@
 """The Prometheus metrics that are specific to deployments."""
 
-from vgd_kernel.model.telemetry.metric import Metric
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 _FLOW = ("flow",)
 

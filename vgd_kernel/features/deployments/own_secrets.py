@@ -8,12 +8,12 @@ from pathlib import Path
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.literal_secrets import references_in, with_values
 from vgd_kernel.services.base_client import BaseClient
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import EXACT, has_moved_mark, has_moved_secrets, place_of
 from vgd_kernel.services.secrets.secret_store import flow_in
 from vgd_kernel.settings import read_settings, secrets_folder
+from vgd_kernel.toolkit.security.literal_secrets import references_in, with_values
 
 
 def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:

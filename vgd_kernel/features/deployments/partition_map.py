@@ -24,7 +24,6 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from vgd_kernel.model.distribution.placement import Placement, placement_of
 from vgd_kernel.model.document.expand import LISTENERS, expand
 from vgd_kernel.model.document.graphs import cut_graphs
 from vgd_kernel.model.document.wiring import (
@@ -36,6 +35,7 @@ from vgd_kernel.model.document.wiring import (
 )
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import has_role
+from vgd_kernel.toolkit.distribution.placement import Placement, placement_of
 
 MAIN = "main"
 

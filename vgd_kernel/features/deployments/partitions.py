@@ -24,8 +24,6 @@ from vgd_kernel.features.deployments.partition_map import (
 )
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
 from vgd_kernel.model.checks.step_settings import refused_setting
-from vgd_kernel.model.distribution.placement import Placement, placement_of
-from vgd_kernel.model.distribution.wires import WIRE_OUT
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
 from vgd_kernel.model.document.partial_runs import nodes_of
 from vgd_kernel.model.document.step_settings import stored_step_settings
@@ -33,6 +31,8 @@ from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES, is_node, reachabl
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_role, has_type
+from vgd_kernel.toolkit.distribution.placement import Placement, placement_of
+from vgd_kernel.toolkit.distribution.wires import WIRE_OUT
 
 _LISTENERS = {"http in", "websocket in"}
 _REMEMBERING = {"agent", "answer", "chat", "langgraph"}

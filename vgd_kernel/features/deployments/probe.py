@@ -16,8 +16,8 @@ from time import monotonic
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.deployments.canary import SHIFT
-from vgd_kernel.model.distribution.wires import WIRE_OUT
-from vgd_kernel.model.net.http import HttpResponse, status_counts
+from vgd_kernel.toolkit.distribution.wires import WIRE_OUT
+from vgd_kernel.toolkit.net.http import HttpResponse, status_counts
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run

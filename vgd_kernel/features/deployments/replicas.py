@@ -18,9 +18,9 @@ from typing import Any, Literal
 from vgd_kernel.features.deployments.canary import is_canary_partition
 from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import Requirements
-from vgd_kernel.model.distribution.placement import MAX_REPLICAS, Placement
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS, Placement
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 FIRST_DEVICE = MAX_REPLICAS + 1
 

@@ -20,7 +20,6 @@ from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.confinement.access import Access
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
@@ -32,6 +31,7 @@ from vgd_kernel.settings import (
     tables_file,
     whole_environment,
 )
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust

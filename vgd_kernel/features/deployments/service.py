@@ -67,15 +67,12 @@ from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.model.catalog.labels import node_label
-from vgd_kernel.model.distribution.placement import MAX_REPLICAS, Placement
 from vgd_kernel.model.document.expand import environment_pairs, expand
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.hidden_values import refuse_masked_copy
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.confinement.access import Access
@@ -86,6 +83,9 @@ from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS, Placement
+from vgd_kernel.toolkit.python.environment import declarations
+from vgd_kernel.toolkit.security.hidden_values import refuse_masked_copy
 
 NAME_RULE = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}")
 """Names appear in URLs, file names and logs."""

@@ -26,8 +26,8 @@ from vgd_kernel.engine.state.acknowledgements import RECEIPTS
 from vgd_kernel.engine.state.change_tracker import LOGS
 from vgd_kernel.features.deployments.store.state import StateChanges, StateKey, StateTable
 from vgd_kernel.features.deployments.table_chunks import encode_chunk
-from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.persistence import StatePersister
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED
 
 logger = logging.getLogger(__name__)
 

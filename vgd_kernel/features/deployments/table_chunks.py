@@ -7,10 +7,10 @@ from typing import Any, NoReturn
 
 from vgd_kernel.engine.state.change_tracker import MAX_BYTES, Key
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.runtime.buffering import placeholder
 from vgd_kernel.services.contexts.encoding import encode
 from vgd_kernel.services.contexts.persistence import read_saved
 from vgd_kernel.services.message_serialization import Packer, Unpacker, join
+from vgd_kernel.toolkit.runtime.buffering import placeholder
 
 _MARK = ":parcel"
 

@@ -16,7 +16,7 @@ from vgd_kernel.features.deployments.lease import lease_s
 from vgd_kernel.features.deployments.link import Link
 from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 BEAT_S = 1.0
 """The interval at which a worker is polled and its lease renewed."""

@@ -17,11 +17,11 @@ from vgd_kernel.features.deployments.packages import NODEJS, as_modules, needed_
 from vgd_kernel.features.deployments.planner import DASK, IN_FOLDER
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python.environment import declarations
-from vgd_kernel.model.python.libraries import entry_points
 from vgd_kernel.model.registry import GROUP, Registry, has_type, installed
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.python.environment import declarations
+from vgd_kernel.toolkit.python.libraries import entry_points
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 
 ENVIRONMENTS = "support for Python environments (upgrade VisualGridDev)"
 """A pseudo-module that workers list if they support Python environments."""

@@ -1,6 +1,6 @@
 """Declares the Prometheus metrics of devices, which remain while a device is offline."""
 
-from vgd_kernel.model.telemetry.metric import Metric
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 _DEVICE = ("device",)
 

@@ -17,8 +17,8 @@ from pathlib import Path
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 Document = dict[str, Any]
 SearchMode = Literal["hybrid", "vectors", "words"]

@@ -21,10 +21,10 @@ from weakref import WeakValueDictionary
 
 from vgd_kernel.features.edge.model import Stored, Waiting
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseError, Record
 from vgd_kernel.system.files import read_json_object, write_private
 from vgd_kernel.system.sqlite import connect, lock
+from vgd_kernel.toolkit.security.redaction import redact
 
 READ_BYTES = 4 << 20
 """Approximate maximum size of one read."""

@@ -12,9 +12,9 @@ from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.nodes.python_environment import PythonEnvironment
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import Entries, declarations, python_sources
 from vgd_kernel.system.live_files import is_side_file, open_content
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.environment import Entries, declarations, python_sources
 
 MAX_BYTES, MAX_FILES = 100_000_000, 2000
 """Limits for the files of one bundle, which the server stores with the revision."""

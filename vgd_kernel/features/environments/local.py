@@ -19,8 +19,8 @@ from vgd_kernel.features.environments.locks import Lock
 from vgd_kernel.features.environments.prepared import Prepared
 from vgd_kernel.features.environments.transfer import Note
 from vgd_kernel.features.environments.uv import PackageError
-from vgd_kernel.model.python.environment import Entries, Installation
 from vgd_kernel.system.files import write_private
+from vgd_kernel.toolkit.python.environment import Entries, Installation
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,10 +19,10 @@ from vgd_kernel.features.environments.bundles import Bundle, needs_packages
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.uv import PackageError, has_uv
 from vgd_kernel.features.environments.wheels import install, missing_wheels, unpack
-from vgd_kernel.model.python.environment import Entries, Installation
 from vgd_kernel.system.files import atomic_writer, locked_folder, sync_folder, write_atomic
 from vgd_kernel.system.live_files import SIDE_FILES, file_digest
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.python.environment import Entries, Installation
 
 _PLACED = ".vgd-files.json"
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 from typing import Any
 
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.model.python.environment import UNDECLARED, Installation, PythonEnvironments
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.python.environment import UNDECLARED, Installation, PythonEnvironments
 
 
 def services(settings: Settings) -> dict[type, Any]:

@@ -4,7 +4,7 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.units.times import Days
+from vgd_kernel.toolkit.units.times import Days
 
 
 class EnvironmentSettings(BaseModel):

@@ -3,7 +3,7 @@
 The loop runs on each snapshot of the metrics: monitor, analyze, plan, execute. A *symptom* is
 recorded as an *incident*, and *actions* apply *remedies* to it. The stored incidents are the loop's
 knowledge of what has helped. Remedies can open the circuit breaker that all outgoing calls share
-(`model.runtime.circuits`).
+(`toolkit.runtime.circuits`).
 
 - `service`: drives the loop. `incidents`: its data. `store`: its tables.
 - Monitor: `monitor` collects the `readings` of a round.

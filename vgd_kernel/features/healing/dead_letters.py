@@ -18,8 +18,8 @@ from vgd_kernel.features.healing.incidents import Json
 from vgd_kernel.features.healing.monitor import ANSWER_LIMIT_S, ask_replica
 from vgd_kernel.model.errors import FlowError, UnknownNodeError, VgdError
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.runtime.buffering import group_in, loss_in, message_in
 from vgd_kernel.services.dead_letters import completed, dead_letter
+from vgd_kernel.toolkit.runtime.buffering import group_in, loss_in, message_in
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments

@@ -14,10 +14,10 @@ from typing import Any
 from vgd_kernel.engine.measurement.counters import NodeCounters
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.healing.causes import Cause, cause_of
-from vgd_kernel.model.distribution.wires import PoisonError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.services.dead_letters import dead_letter
+from vgd_kernel.toolkit.distribution.wires import PoisonError
+from vgd_kernel.toolkit.security.redaction import redact
 
 Json = dict[str, Any]
 

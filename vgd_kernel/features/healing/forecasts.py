@@ -1,7 +1,7 @@
 """Forecasts when a resource will reach its limit, and the capacity of the cluster. No I/O.
 
-The slope and its range are those of `vgd_kernel.model.units.trends`. A forecast is urgent only when
-even the flattest slope of the range reaches the limit soon.
+The slope and its range are those of `vgd_kernel.toolkit.units.trends`. A forecast is urgent only
+when even the flattest slope of the range reaches the limit soon.
 """
 
 from __future__ import annotations
@@ -15,8 +15,8 @@ from statistics import fmean, median
 from typing import Literal
 
 from vgd_kernel.features.healing.incidents import Json
-from vgd_kernel.model.units.times import format_duration
-from vgd_kernel.model.units.trends import Trend, fit
+from vgd_kernel.toolkit.units.times import format_duration
+from vgd_kernel.toolkit.units.trends import Trend, fit
 
 Resource = Literal["memory", "disk", "cpu"]
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.engine.state.change_tracker import STATES
 from vgd_kernel.engine.state.snapshot import HELD
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 if TYPE_CHECKING:
     from vgd_kernel.engine import Run

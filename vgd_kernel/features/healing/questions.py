@@ -9,9 +9,9 @@ from vgd_kernel.engine import Run
 from vgd_kernel.features.healing.failures import Failures
 from vgd_kernel.features.healing.inventory import take_inventory
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime import circuits
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.inspection import Ask, Inspection
+from vgd_kernel.toolkit.runtime import circuits
 
 MAX_CIRCUITS = 50
 """Maximum circuits in the report of one run, the worst first."""

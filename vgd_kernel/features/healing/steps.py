@@ -23,8 +23,8 @@ from vgd_kernel.features.healing.readings import (
     ReplicaReading,
     WorkerReading,
 )
-from vgd_kernel.model.distribution.placement import MAX_REPLICAS
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS
 
 PAUSE_S = 120
 """Sources resume automatically after this time, so a stopped server leaves none paused."""

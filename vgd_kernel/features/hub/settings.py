@@ -8,7 +8,7 @@ from urllib.parse import urlsplit
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
 from vgd_kernel.features.hub.spaces.config import SpaceSettings
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.units.times import Seconds
 
 EVERY_SPACE = "*"
 

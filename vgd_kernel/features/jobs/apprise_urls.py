@@ -9,9 +9,9 @@ from typing import Any
 from urllib.parse import parse_qsl, unquote
 
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.model.security.guard import host_of
-from vgd_kernel.model.security.redaction import REDACTED, conceal
+from vgd_kernel.toolkit.python.libraries import import_failure
+from vgd_kernel.toolkit.security.guard import host_of
+from vgd_kernel.toolkit.security.redaction import REDACTED, conceal
 
 TIMEOUT_S = 120.0
 

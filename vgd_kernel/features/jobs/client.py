@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.services.base_client import POLL_S, BaseClient, Json, url_path
 from vgd_kernel.services.local_zone import with_zone
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -20,8 +20,8 @@ from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.runtime.append_log import WARNINGS
 from vgd_kernel.services.run_record import HISTORY
+from vgd_kernel.toolkit.runtime.append_log import WARNINGS
 
 MAX_JOB_BYTES = 1_000_000_000
 """The size of all histories of a job. The oldest are deleted first; the newest always stays."""

@@ -16,11 +16,11 @@ from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TYPE_CHECKING, TypedDict
 
-from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.view import LOADERS, View, import_path
 from vgd_kernel.services.confinement.zygotes import VARIABLES
 from vgd_kernel.system.host import HAS_KERNEL_SANDBOX
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 if TYPE_CHECKING:
     from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard

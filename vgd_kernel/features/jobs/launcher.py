@@ -36,9 +36,9 @@ from vgd_kernel.features.jobs.running.written import WRITTEN
 from vgd_kernel.features.jobs.timetable import due_text
 from vgd_kernel.features.jobs.validation import JobValidator
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.security.recognition import is_secret_name
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
-from vgd_kernel.model.values.serialize import to_unredacted
+from vgd_kernel.toolkit.security.recognition import is_secret_name
+from vgd_kernel.toolkit.values.serialize import to_unredacted
 
 MAX_LOG_BYTES = 1024 * 1024
 """Limit on the part of a log in one response."""

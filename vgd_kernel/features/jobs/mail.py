@@ -22,9 +22,9 @@ from pydantic import Base64Bytes, BaseModel, Field
 
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import FlowError, PeerError, PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.system.encodings import marked_encoding
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 TIMEOUT_S = 20.0
 """Timeout for the connection, and for each command."""

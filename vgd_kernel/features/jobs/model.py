@@ -12,9 +12,9 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AwareDatetime, BaseModel, ConfigDict, Field, model_serializer
 
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.units.times import OptionalDays, OptionalSeconds, Seconds, exact_duration
 
 RunState = Literal["queued", "running", "succeeded", "failed", "cancelled", "skipped"]
 
@@ -91,7 +91,7 @@ class CronTrigger(TimeTrigger):
 
     Attributes:
         cron: Five fields (minute hour day month weekday), a word such as ``@daily``; see
-            `vgd_kernel.model.units.cron`.
+            `vgd_kernel.toolkit.units.cron`.
         timezone: IANA name of the zone that the text is meant in, as ``Europe/Berlin``.
     """
 

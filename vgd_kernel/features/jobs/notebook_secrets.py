@@ -11,12 +11,12 @@ import re
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.security.literal_secrets import literals_in
-from vgd_kernel.model.security.recognition import is_named_secret
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import PARAMETERS, Intake
+from vgd_kernel.toolkit.security.literal_secrets import literals_in
+from vgd_kernel.toolkit.security.recognition import is_named_secret
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.values.serialize import to_unredacted
 
 PREFIX = f"{PARAMETERS}notebook."
 RESULTS_PLACE = f"{PARAMETERS}results.{{job}}"

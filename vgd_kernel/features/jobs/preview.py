@@ -23,8 +23,8 @@ from vgd_kernel.features.jobs.store.jobs import DueJob, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.features.jobs.timetable import CronError, count_due, next_due
 from vgd_kernel.features.jobs.validation import JobValidator, read_job
-from vgd_kernel.model.units.cron import read_cron
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.units.cron import read_cron
 
 NEXT_TIMES = 4
 

@@ -2,7 +2,7 @@
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.units.times import Seconds, WholeSeconds
+from vgd_kernel.toolkit.units.times import Seconds, WholeSeconds
 
 KERNEL_START_S = 300
 """Default startup timeout for kernels; the usual 60 s are short for a shared disk."""

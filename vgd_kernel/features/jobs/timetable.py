@@ -17,7 +17,7 @@ from vgd_kernel.features.jobs.model import (
     TimeTrigger,
 )
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.units.cron import next_time, read_cron
+from vgd_kernel.toolkit.units.cron import next_time, read_cron
 
 _YEAR_9999 = 253_370_764_800
 

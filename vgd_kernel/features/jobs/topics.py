@@ -20,7 +20,8 @@ from vgd_kernel.features.jobs.execution import ClosingError, Execution
 from vgd_kernel.features.jobs.model import JobRun, TopicTrigger
 from vgd_kernel.features.jobs.store.jobs import JobMessageTable, JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.net.mqtt import (
+from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.net.mqtt import (
     MqttClient,
     MqttConnector,
     MqttMessage,
@@ -28,8 +29,7 @@ from vgd_kernel.model.net.mqtt import (
     MqttSubscription,
     matcher,
 )
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 logger = logging.getLogger(__name__)
 

@@ -50,15 +50,15 @@ from vgd_kernel.features.jobs.running.targets import (
 )
 from vgd_kernel.features.jobs.timetable import CronError, due_text, next_cron, zone
 from vgd_kernel.model.errors import FlowError, wanted
-from vgd_kernel.model.net.mqtt import can_subscribe
 from vgd_kernel.model.registry import has_type, installed
-from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE
-from vgd_kernel.model.security.literal_secrets import references_in, replace_literals
-from vgd_kernel.model.security.recognition import is_named_secret
-from vgd_kernel.model.security.redaction import REDACTED
 from vgd_kernel.model.services import DUE_TIME_VARIABLE
-from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.toolkit.net.mqtt import can_subscribe
+from vgd_kernel.toolkit.runtime.notebook_variables import VARIABLE_TYPE
+from vgd_kernel.toolkit.security.literal_secrets import references_in, replace_literals
+from vgd_kernel.toolkit.security.recognition import is_named_secret
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.values.serialize import to_unredacted
 
 _KINDS = "an object whose kind is cron, interval, once, file, job, topic or none"
 _MOMENT = "a date and time with a UTC offset, such as 2026-12-24T06:00:00+01:00"

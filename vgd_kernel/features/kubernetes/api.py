@@ -13,8 +13,8 @@ from typing import Any, Self
 import httpx
 
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 Json = dict[str, Any]
 

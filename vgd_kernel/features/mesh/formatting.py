@@ -7,7 +7,7 @@ from datetime import datetime, time, timedelta
 
 from vgd_kernel.features.mesh.snapshot import Connection, Machine, MeshSnapshot
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.times import parse_ago
+from vgd_kernel.toolkit.units.times import parse_ago
 
 Moment = str | float | datetime | timedelta
 

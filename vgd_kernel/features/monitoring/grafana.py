@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Any
 
-from vgd_kernel.model.telemetry.metric import Metric
 from vgd_kernel.services.telemetry.metrics import METRICS
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 _SOURCE = {"type": "prometheus", "uid": "${source}"}
 _ROWS = {

@@ -27,9 +27,9 @@ from typing import Any, Literal
 from urllib.parse import urlencode
 
 from vgd_kernel.model.errors import MessageError, PeerError
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpAnswer, HttpCall
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall
 
 Version = Literal["1.x", "1.8-flux", "2.0", "3", "victoria"]
 

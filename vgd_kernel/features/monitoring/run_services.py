@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from vgd_kernel.features.monitoring.tracing import make_tracing
-from vgd_kernel.model.telemetry.tracing import Tracing
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
 )
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 
 def services(settings: Settings) -> dict[type, object]:

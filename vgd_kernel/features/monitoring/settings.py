@@ -6,7 +6,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator
 
-from vgd_kernel.model.units.times import Days
+from vgd_kernel.toolkit.units.times import Days
 
 
 class SeriesSettings(BaseModel):

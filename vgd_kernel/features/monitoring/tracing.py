@@ -11,9 +11,9 @@ from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any
 
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE, Span, TraceContext, Tracing
 from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_VARIABLE, Span, TraceContext, Tracing
 
 MAX_QUEUED = 20_000
 """Maximum queued spans; beyond it the oldest are dropped, so flows keep running."""

@@ -16,10 +16,7 @@ from vgd_kernel.features.nodered.settings_js.translation import function_modules
 from vgd_kernel.model.catalog.community import NodeRedDemand, PreloadedPackages
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.security.module_rules import ModuleRules
 from vgd_kernel.model.services import (
     FlowLimits,
 )
@@ -31,6 +28,9 @@ from vgd_kernel.settings import (
     process_environment,
     secrets_folder,
 )
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.module_rules import ModuleRules
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.admin import ServedRuntime

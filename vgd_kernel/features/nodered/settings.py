@@ -9,8 +9,8 @@ from typing import Annotated, Any, Literal
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.units.times import Seconds
 from vgd_kernel.services.network.cors import Cors
+from vgd_kernel.toolkit.units.times import Seconds
 
 
 def _several(value: object) -> object:

@@ -33,13 +33,13 @@ from vgd_kernel.features.servers.keys import Keys
 from vgd_kernel.features.servers.membership import Address, Membership, choose_place, own_folder
 from vgd_kernel.features.servers.roster import Status
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.identity import AUTHORITY
 from vgd_kernel.services.security.names import check_name
 from vgd_kernel.services.store import StoreSettings
 from vgd_kernel.services.store.store import MEMBERSHIP_FILE, is_replica
 from vgd_kernel.system.files import sync_folder
 from vgd_kernel.system.sqlite import lock, opened
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 SECRET_BYTES = 16
 FINGERPRINT_BYTES = 32

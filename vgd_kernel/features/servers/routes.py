@@ -4,7 +4,7 @@ from pydantic import Field
 from vgd_server.access import allowed
 from vgd_server.base import Body, VGDHandler
 
-from vgd_kernel.model.units.times import Hours
+from vgd_kernel.toolkit.units.times import Hours
 
 
 class ServersHandler(VGDHandler):

@@ -12,7 +12,7 @@ from vgd_kernel.features.serving.errors import brief
 from vgd_kernel.features.serving.rows import Outputs, Rows, plain
 from vgd_kernel.features.serving.versions import Recipe, Signature
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _FILE = "<model>"
 

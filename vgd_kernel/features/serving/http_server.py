@@ -22,8 +22,8 @@ from vgd_kernel.features.serving.predictor import Predictor
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.replicas import StartReplica, ThreadReplica
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 DRAIN_LIMIT_S = 10
 """Grace period for requests in progress when the service stops."""

@@ -1,6 +1,6 @@
 """Defines the Prometheus metrics that a model service exposes at ``/metrics``."""
 
-from vgd_kernel.model.telemetry.metric import Metric
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 _VERSION = ("model", "version")
 

@@ -16,7 +16,7 @@ from vgd_kernel.features.serving.rows import Outputs, Rows
 from vgd_kernel.features.serving.versions import Recipe, Version
 
 if TYPE_CHECKING:
-    from vgd_kernel.model.security.confinement import ConfinedPlace, Policy, Sandboxes
+    from vgd_kernel.toolkit.security.confinement import ConfinedPlace, Policy, Sandboxes
 
 
 class Replica(Protocol):

@@ -19,7 +19,7 @@ from vgd_kernel.features.serving.shipping import Shipment, receive
 from vgd_kernel.features.serving.versions import Traffic, Version
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import Sandboxes, policy_of
+from vgd_kernel.toolkit.security.confinement import Sandboxes, policy_of
 
 
 class RegisteredModels:

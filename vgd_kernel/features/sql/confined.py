@@ -15,7 +15,7 @@ from vgd_kernel.features.sql.incoming import Bound, Incoming, bind, with_stable_
 from vgd_kernel.features.sql.model import AskModel, Database, Result, SqlError
 from vgd_kernel.features.sql.results import Fetched, from_stream, to_stream
 from vgd_kernel.features.sql.statements import parse_script
-from vgd_kernel.model.security.confinement import Policy, SandboxError, Sandboxes
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError, Sandboxes
 
 if TYPE_CHECKING:
     from vgd_kernel.features.sql.session import Session

@@ -40,7 +40,7 @@ from vgd_kernel.features.sql.statements import Statement, tokens_of
 from vgd_kernel.features.sql.syntax import tree_of, why_unparsed
 from vgd_kernel.features.sql.times import named_zone
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
 
 _CONFINED: dict[str, Any] = {
     "threads": 1,

@@ -16,7 +16,7 @@ from vgd_kernel.features.sql.statements import Script, scalar
 from vgd_kernel.features.tables.nodes._frames import to_eager
 from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.values.table_values import json_losses, native_value
+from vgd_kernel.toolkit.values.table_values import json_losses, native_value
 
 _TYPES = {
     "bool": "BOOLEAN", "int": "BIGINT", "uint": "BIGINT", "float": "DOUBLE PRECISION",

@@ -8,8 +8,8 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Literal, Protocol
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import Policy, Sandboxes, how_to_grant
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes, how_to_grant
+from vgd_kernel.toolkit.security.guard import Reach
 
 Engine = Literal["sqlite", "duckdb", "server"]
 Output = Literal["rows", "dataframe", "arrow"]

@@ -44,7 +44,7 @@ from vgd_kernel.features.sql.results import ARRAY_OF, Fetched
 from vgd_kernel.features.sql.statements import Script, Statement, unquoted, words_of
 from vgd_kernel.features.tables.stored_times import fits_float
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.toolkit.security.redaction import conceal
 
 CONNECT_S = 10
 

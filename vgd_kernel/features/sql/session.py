@@ -30,7 +30,7 @@ from vgd_kernel.features.sql.statements import (
     unquoted,
 )
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.python.libraries import import_failure
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 ResultT = TypeVar("ResultT")
 

@@ -41,8 +41,8 @@ from vgd_kernel.features.tables.stored_times import (
     with_stored_time_format,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 STEPS_PER_CHECK = 20_000
 """SQLite VM steps between timeout checks (about 0.2 ms). Each check needs the GIL."""

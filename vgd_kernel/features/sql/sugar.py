@@ -1,5 +1,5 @@
 """Adjustments to the generated Python method of the *sql* node."""
 
-from vgd_kernel.model.builder.parameters import Sugar
+from vgd_kernel.toolkit.builder.parameters import Sugar
 
 SUGAR = {"sql": Sugar(data_name=lambda node, source: f"{source or 'query'} result")}

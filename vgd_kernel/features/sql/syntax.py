@@ -11,7 +11,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.sql.statements import Statement, parse_script, tokens_of
-from vgd_kernel.model.python.libraries import install_command
+from vgd_kernel.toolkit.python.libraries import install_command
 
 if TYPE_CHECKING:
     from sqlglot import exp

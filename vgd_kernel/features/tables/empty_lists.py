@@ -11,7 +11,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -11,9 +11,9 @@ import tempfile
 from pathlib import Path
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python.libraries import is_image
 from vgd_kernel.system.host import is_root
 from vgd_kernel.system.process import TimeoutExpired, last_lines, run
+from vgd_kernel.toolkit.python.libraries import is_image
 
 BROWSERS = (
     "chromium-headless-shell", "chrome-headless-shell", "chromium", "chromium-browser",

@@ -5,13 +5,13 @@ from __future__ import annotations
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.settings import TableSettings
-from vgd_kernel.model.python.table_functions import TableFunctions
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
     whole_environment,
 )
 from vgd_kernel.system.address_space import limit_reservations
+from vgd_kernel.toolkit.python.table_functions import TableFunctions
 
 
 def services(settings: Settings) -> dict[type, object]:

@@ -23,7 +23,8 @@ from vgd_kernel.features.tables.data_names import DATA_NAMES
 from vgd_kernel.features.tables.nodes._expression_parser import Syntax, parse
 from vgd_kernel.features.tables.nodes.filter_rows import Condition
 from vgd_kernel.model import Node
-from vgd_kernel.model.builder.parameters import (
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.builder.parameters import (
     Fields,
     Parameter,
     Sugar,
@@ -32,8 +33,7 @@ from vgd_kernel.model.builder.parameters import (
     rows_of,
     text_number,
 )
-from vgd_kernel.model.builder.symbols import NodeArgumentError, as_list, literal
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.builder.symbols import NodeArgumentError, as_list, literal
 
 _SUMMARY_METHODS = {"filled": "count", "distinct": "n_unique"}
 

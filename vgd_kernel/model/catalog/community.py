@@ -16,10 +16,10 @@ from typing import Any, ClassVar, Literal, Protocol
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Node, Receive
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.runtime.platform_context import PlatformContext
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.telemetry.events import LogLevel
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.telemetry.events import LogLevel
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.node_names import is_generated_id
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.toolkit.security.redaction import redact
 
 if TYPE_CHECKING:
     from vgd_kernel.model.node import Node

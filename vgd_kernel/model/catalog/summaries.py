@@ -19,7 +19,7 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.toolkit.security.redaction import redact
 
 if TYPE_CHECKING:
     from pydantic import BaseModel

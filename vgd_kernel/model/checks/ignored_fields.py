@@ -6,8 +6,6 @@ from collections.abc import Collection, Iterable, Iterator
 from difflib import get_close_matches
 from functools import cache
 
-from vgd_kernel.model.builder.names import snake_case
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.document.wiring import listed_places, wires_of
 from vgd_kernel.model.errors import Problem, Severity
@@ -20,6 +18,8 @@ from vgd_kernel.model.field_modes import (
     with_implied_modes,
 )
 from vgd_kernel.model.node import DOCUMENT_FIELDS, Node
+from vgd_kernel.toolkit.builder.names import snake_case
+from vgd_kernel.toolkit.builder.signatures import signature_of
 
 EDITOR_FIELDS = frozenset({
     "credentials", "icon", "info", "inputLabels", "inputs", "outputLabels", "outputs", "_users",

@@ -13,21 +13,21 @@ from typing import Any
 from vgd_kernel.model.checks.view import Entry, View, make_problem
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.security.literal_secrets import (
+from vgd_kernel.toolkit.security.literal_secrets import (
     LITERAL_TYPES,
     is_typed_as_text,
     looks_secret,
 )
-from vgd_kernel.model.security.literal_secrets import (
+from vgd_kernel.toolkit.security.literal_secrets import (
     SHORTEST as SHORTEST,
 )
-from vgd_kernel.model.security.recognition import (
+from vgd_kernel.toolkit.security.recognition import (
     is_named_secret,
     is_secret_name,
     secret_values,
     secrets_by_value,
 )
-from vgd_kernel.model.security.redaction import REDACTED, in_code
+from vgd_kernel.toolkit.security.redaction import REDACTED, in_code
 
 _URL = re.compile(r"\b[a-z][a-z0-9+.-]*://[^\s/:@\"'`<>{}$]+:([^\s/@\"'`]+)@[^\s/]", re.IGNORECASE)
 _HEADER = re.compile(r"\b(?:Bearer|Basic)\s+([A-Za-z0-9+/_=.-]{12,})")

@@ -10,7 +10,6 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.feature import parts
-from vgd_kernel.model.builder.names import suggest_types
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
@@ -27,7 +26,6 @@ from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
 from vgd_kernel.model.checks.step_settings import step_problems, waiting_graph_steps
 from vgd_kernel.model.checks.view import View, make_problem
-from vgd_kernel.model.distribution.placement import check_placements
 from vgd_kernel.model.document.cases import check_cases
 from vgd_kernel.model.document.expand import SUBFLOW_PREFIX, bad_instance, expand
 from vgd_kernel.model.document.graphs import cut_graphs
@@ -43,8 +41,10 @@ from vgd_kernel.model.errors import (
 )
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.node import FindService, Node
-from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry, entry_name
+from vgd_kernel.toolkit.builder.names import suggest_types
+from vgd_kernel.toolkit.distribution.placement import check_placements
+from vgd_kernel.toolkit.python.libraries import need_libraries
 
 CHECKS: tuple[Callable[[View], Iterable[Problem]], ...] = (
     check_links,

@@ -9,7 +9,7 @@ Cases are stored under the ``vgd`` key of a tab, which Node-RED ignores:
     }]}}
 
 Time in a case is virtual, so a delay of an hour takes no time. Messages use the JSON forms of
-`vgd_kernel.model.values.serialize`. `vgd_kernel.testing.run_case` runs a case.
+`vgd_kernel.toolkit.values.serialize`. `vgd_kernel.testing.run_case` runs a case.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ from vgd_kernel.model.errors import (
 )
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 Mode = Literal["subset", "exact", "contains"]
 

@@ -312,7 +312,7 @@ def bad_instance(entry: Mapping[str, Any], id: str, *, known: bool) -> Problem:
 @lru_cache(maxsize=1024)
 def reference_keys_of(cls: type[Node] | None) -> frozenset[str]:
     """Return the fields in which a node type names other entries."""
-    from vgd_kernel.model.builder.signatures import signature_of
+    from vgd_kernel.toolkit.builder.signatures import signature_of
 
     parameters = signature_of(cls).parameters.values() if cls else ()
     kinds = ("config:", "sender", "nodes")

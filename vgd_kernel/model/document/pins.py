@@ -28,11 +28,11 @@ from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
 from vgd_kernel.model.node import FiresOn, Node, NodeSpec, OutputsFrom, Receive
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.telemetry.tracing import TRACE_KEY
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_KEY
 
 Pin = Mapping[str, Any] | list[list[Message]]
 """A pin as it is stored, in either format."""

@@ -1,7 +1,7 @@
 """Finds the nodes whose displayed results are stale after an edit.
 
 This only decides the marks on the canvas. What a run computes again is decided by
-`model.runtime.reuse`.
+`toolkit.runtime.reuse`.
 """
 
 from collections.abc import Iterator, Mapping
@@ -16,7 +16,7 @@ from vgd_kernel.model.document.wiring import (
     wires_of,
 )
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.python.environment import declarations, python_sources
+from vgd_kernel.toolkit.python.environment import declarations, python_sources
 
 _APPEARANCE = frozenset({
     "x", "y", "w", "h", "z", "g", "l", "name", "info", "icon", "inputLabels", "outputLabels",

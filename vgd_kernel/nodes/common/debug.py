@@ -21,11 +21,11 @@ from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import AnyChoice, CheckBox, Text, check_input, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.values import to_text, truthy, type_name
 from vgd_kernel.model.message import READ_FROM, UNDEFINED
-from vgd_kernel.model.values.paths import read
-from vgd_kernel.model.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.js.values import to_text, truthy, type_name
+from vgd_kernel.toolkit.values.paths import read
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 TOGGLE = "__debug_active__"
 """Key of a message that switches a debug node on (true) or off (false) and is not shown."""

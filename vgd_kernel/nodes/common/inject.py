@@ -35,14 +35,14 @@ from vgd_kernel.model.fields import (
     number,
 )
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.message import GIVEN_KEY
 from vgd_kernel.model.node import TYPED_INPUTS, FiresOn
-from vgd_kernel.model.runtime.platform_context import PlatformContext, platform
-from vgd_kernel.model.units.cron import next_time as next_moment
-from vgd_kernel.model.units.cron import read_cron
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.typed_inputs import (
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.runtime.platform_context import PlatformContext, platform
+from vgd_kernel.toolkit.units.cron import next_time as next_moment
+from vgd_kernel.toolkit.units.cron import read_cron
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.typed_inputs import (
     Put,
     compile_input,
     compile_target,

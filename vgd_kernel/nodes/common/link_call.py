@@ -21,8 +21,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.fields import NumberText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import parse_float
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.js.values import parse_float
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _DEFAULT_S = 30.0
 

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 class LinkOut(Node):

@@ -10,8 +10,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService, FiresOn, hidden_field
-from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables, snapshot_prefix
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.notebook_variables import VARIABLE_TYPE, Variables, snapshot_prefix
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _START_DELAY_S = 0.1
 """The same delay as inject's, so that the code that started the flow can subscribe first."""

@@ -8,7 +8,7 @@ from pydantic import Field
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy, listed
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy, listed
 
 
 class Sandbox(Node):

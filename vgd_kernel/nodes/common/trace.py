@@ -9,8 +9,8 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text, field
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.telemetry.tracing import TRACE_KEY
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_KEY
 
 
 class Trace(Node):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import ClassVar
 
 from vgd_kernel.model import Context, Node, NodeSpec, Receive
-from vgd_kernel.model.distribution.wires import Wires
+from vgd_kernel.toolkit.distribution.wires import Wires
 
 
 class WireOutNode(Node):

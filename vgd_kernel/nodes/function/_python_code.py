@@ -19,16 +19,16 @@ from typing import Any, Literal
 from vgd_kernel.model import UNDEFINED, Context, Message, Receive, Send
 from vgd_kernel.model.context import DEFAULT_STORE, Emitted, Scope
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.llm.tool_functions import answering_calls
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.results import emit_result, is_message_list
-from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.model.python.table_functions import HANDLE, handle_of, raise_if_table_was_expected
-from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
-from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
-from vgd_kernel.model.security.confinement import NodeCode, Policy, Sandboxes
-from vgd_kernel.model.values.paths import child_path
 from vgd_kernel.nodes.function._python_display import display_of
+from vgd_kernel.toolkit.llm.tool_functions import answering_calls
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.results import emit_result, is_message_list
+from vgd_kernel.toolkit.python.syntax import parse_python
+from vgd_kernel.toolkit.python.table_functions import HANDLE, handle_of, raise_if_table_was_expected
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, AllCommitted, is_large_in_engine
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of
+from vgd_kernel.toolkit.security.confinement import NodeCode, Policy, Sandboxes
+from vgd_kernel.toolkit.values.paths import child_path
 
 Function = Callable[[Message], Any]
 

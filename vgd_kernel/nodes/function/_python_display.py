@@ -11,7 +11,7 @@ from types import ModuleType
 from typing import Any
 
 from vgd_kernel.model import Context
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 PLOTLY = "application/vnd.plotly.v1+json"
 

@@ -11,11 +11,6 @@ from pydantic import ValidationInfo, field_validator
 from vgd_kernel.model import Context, Message, Node, Receive, RunIn
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import installation_of
-from vgd_kernel.model.python.table_functions import TableCall, checked_table
-from vgd_kernel.model.runtime.folders import Input, folder_of
-from vgd_kernel.model.security.confinement import NodeCode, Policy, Sandboxes, policy_of
 from vgd_kernel.model.services import HeavyWork
 from vgd_kernel.nodes.function._python_code import (
     compile_code,
@@ -33,6 +28,11 @@ from vgd_kernel.nodes.function._python_work import (
     ThreadWork,
     loading_first,
 )
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.environment import installation_of
+from vgd_kernel.toolkit.python.table_functions import TableCall, checked_table
+from vgd_kernel.toolkit.runtime.folders import Input, folder_of
+from vgd_kernel.toolkit.security.confinement import NodeCode, Policy, Sandboxes, policy_of
 
 
 class PythonCodeNode(Node):

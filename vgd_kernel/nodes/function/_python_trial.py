@@ -4,8 +4,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.python.table_functions import checked_table
 from vgd_kernel.nodes.function._python_code import load_table_function
+from vgd_kernel.toolkit.python.table_functions import checked_table
 
 
 class _Variables:

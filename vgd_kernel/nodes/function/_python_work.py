@@ -15,8 +15,6 @@ from typing import Any
 from vgd_kernel.model import Context, Message, Receive, RunIn
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.python.table_functions import checked_table, raise_if_table_was_expected
-from vgd_kernel.model.runtime.folders import current
 from vgd_kernel.nodes.function._python_code import (
     PythonEnvironment,
     compile_code,
@@ -24,6 +22,8 @@ from vgd_kernel.nodes.function._python_code import (
     load_table_function,
 )
 from vgd_kernel.nodes.function._python_display import Display
+from vgd_kernel.toolkit.python.table_functions import checked_table, raise_if_table_was_expected
+from vgd_kernel.toolkit.runtime.folders import current
 
 LOOP_NAMES = frozenset({"node", "context", "flow", "global_", "env", "state"})
 """Names that are available only on the event loop, because they are not thread-safe.

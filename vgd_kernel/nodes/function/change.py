@@ -24,13 +24,13 @@ from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import AnyChoice, Item, Text, check_input, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.js.regex import compile_regex, replacer
-from vgd_kernel.model.js.text import from_code_units
-from vgd_kernel.model.js.values import is_number, to_number, to_text, type_name
-from vgd_kernel.model.values.paths import MissingReferenceError
-from vgd_kernel.model.values.typed_inputs import (
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.kinds import ErrorValue
+from vgd_kernel.toolkit.js.regex import compile_regex, replacer
+from vgd_kernel.toolkit.js.text import from_code_units
+from vgd_kernel.toolkit.js.values import is_number, to_number, to_text, type_name
+from vgd_kernel.toolkit.values.paths import MissingReferenceError
+from vgd_kernel.toolkit.values.typed_inputs import (
     Evaluate,
     Target,
     compile_input,

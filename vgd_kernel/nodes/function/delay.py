@@ -26,8 +26,6 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import AnyChoice, NumberText, checked, has_environment, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import parse_float
-from vgd_kernel.model.runtime.buffering import Backlog
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.nodes.function._delay_timing import (
     DepthReport,
@@ -38,6 +36,8 @@ from vgd_kernel.nodes.function._delay_timing import (
     second_output,
     warn_of_overflow,
 )
+from vgd_kernel.toolkit.js.values import parse_float
+from vgd_kernel.toolkit.runtime.buffering import Backlog
 
 _SECONDS = {
     "milliseconds": 0.001, "seconds": 1.0, "minutes": 60.0, "hours": 3600.0, "days": 86400.0,

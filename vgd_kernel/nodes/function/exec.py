@@ -26,13 +26,13 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, NumberText, PathText, Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.text import readable
-from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.python.code_analysis import command_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of
-from vgd_kernel.model.values.typed_inputs import compile_input
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.system.process import PIPE, Process, signal_name, signal_program, start
+from vgd_kernel.toolkit.js.text import readable
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.python.code_analysis import command_paths
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 _ARGUMENT = re.compile(r'(?:[^\s"]+|"[^"]*")+')
 

@@ -13,10 +13,6 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, NumberText, Text, checked, field, field_warning, number
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import installation_of
-from vgd_kernel.model.runtime.folders import Input
-from vgd_kernel.model.security.confinement import policy_of, sandbox_field
 from vgd_kernel.nodes.function._javascript.analysis import Needs, without_comments
 from vgd_kernel.nodes.function._javascript.bridge import bridge_of
 from vgd_kernel.nodes.function._javascript.code import (
@@ -41,6 +37,10 @@ from vgd_kernel.nodes.function._python_code import (
     receiver,
     start_confined,
 )
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.environment import installation_of
+from vgd_kernel.toolkit.runtime.folders import Input
+from vgd_kernel.toolkit.security.confinement import policy_of, sandbox_field
 
 Language = Literal["javascript", "typescript", "python"]
 

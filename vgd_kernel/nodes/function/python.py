@@ -17,8 +17,6 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field
-from vgd_kernel.model.python.table_functions import TableFunctions, takes_table
-from vgd_kernel.model.security.confinement import sandbox_field
 from vgd_kernel.nodes.function._python_code import (
     is_body,
     load_in_folder,
@@ -29,6 +27,8 @@ from vgd_kernel.nodes.function._python_code import (
 )
 from vgd_kernel.nodes.function._python_node import PythonCodeNode, file_name_of
 from vgd_kernel.nodes.function._python_work import bound_to_loop
+from vgd_kernel.toolkit.python.table_functions import TableFunctions, takes_table
+from vgd_kernel.toolkit.security.confinement import sandbox_field
 
 
 class Python(PythonCodeNode):

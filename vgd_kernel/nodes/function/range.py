@@ -11,8 +11,8 @@ from pydantic import Field
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, NumberText, PathText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_number, to_text, whole
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
+from vgd_kernel.toolkit.js.values import to_number, to_text, whole
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 _NUMBERS = frozenset({int, float})
 

@@ -22,8 +22,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import AnyChoice, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.kinds import ErrorValue, Lent
-from vgd_kernel.model.js.values import (
+from vgd_kernel.toolkit.js.kinds import ErrorValue, Lent
+from vgd_kernel.toolkit.js.values import (
     in_order,
     parse_float,
     strict_equal,
@@ -32,7 +32,7 @@ from vgd_kernel.model.js.values import (
     truthy,
     type_name,
 )
-from vgd_kernel.model.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 _NO_IDENTITY = "It cannot tell whether two functions or handles are the same. Compare only data."
 _BINARY = (bytes, bytearray)

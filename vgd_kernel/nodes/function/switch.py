@@ -26,10 +26,11 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import AnyChoice, Item, Text, check_input, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.kinds import ArrayValue, ErrorValue
-from vgd_kernel.model.js.regex import compile_regex
-from vgd_kernel.model.js.values import (
+from vgd_kernel.model.services import limits_of
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.kinds import ArrayValue, ErrorValue
+from vgd_kernel.toolkit.js.regex import compile_regex
+from vgd_kernel.toolkit.js.values import (
     is_index,
     is_number,
     less,
@@ -38,8 +39,7 @@ from vgd_kernel.model.js.values import (
     to_text,
     type_name,
 )
-from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, parse_json, raising
+from vgd_kernel.toolkit.values.typed_inputs import Evaluate, compile_input, parse_json, raising
 
 _COUNTS = ["flow", "global", "num", "jsonata", "env"]
 _LONG_INTEGER = re.compile(r"-?[0-9]{16,21}")

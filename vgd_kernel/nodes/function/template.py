@@ -24,10 +24,10 @@ from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.errors import ExpressionError, ThrownError, explained
 from vgd_kernel.model.fields import AnyChoice, Text, check_input, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.libraries import yaml_reader
-from vgd_kernel.model.js.mustache import LookUp, compile_template
-from vgd_kernel.model.js.values import truthy, type_name
-from vgd_kernel.model.values.typed_inputs import (
+from vgd_kernel.toolkit.js.libraries import yaml_reader
+from vgd_kernel.toolkit.js.mustache import LookUp, compile_template
+from vgd_kernel.toolkit.js.values import truthy, type_name
+from vgd_kernel.toolkit.values.typed_inputs import (
     Put,
     compile_target,
     environment_text,

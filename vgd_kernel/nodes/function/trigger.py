@@ -36,10 +36,10 @@ from vgd_kernel.model.fields import (
     checked,
 )
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.js.values import parse_float, to_text, truthy
-from vgd_kernel.model.values.typed_inputs import Evaluate, compile_input, raising
 from vgd_kernel.nodes.function._delay_timing import quietly_after, warn_of_overflow
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.js.values import parse_float, to_text, truthy
+from vgd_kernel.toolkit.values.typed_inputs import Evaluate, compile_input, raising
 
 _TYPES = ("flow", "global", "str", "num", "bool", "json", "bin", "date", "env", "pay", "nul")
 _UNITS = {"ms": 0.001, "s": 1.0, "min": 60.0, "hr": 3600.0}

@@ -23,9 +23,9 @@ from urllib.parse import quote
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.values import is_number, number_text, to_json_text, to_text, truthy
-from vgd_kernel.model.net.http import HttpResponse
-from vgd_kernel.model.values.well_formed import to_utf8
+from vgd_kernel.toolkit.js.values import is_number, number_text, to_json_text, to_text, truthy
+from vgd_kernel.toolkit.net.http import HttpResponse
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 Headers = list[tuple[str, str]]
 

@@ -9,9 +9,9 @@ from typing import Any
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Item, Text
-from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.node import hidden_field, typed_field
-from vgd_kernel.model.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.js.values import to_json_text, truthy
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 MARK = "x-node-red-request-node"
 """Checksum header that lets a later node recognize unmodified response headers."""

@@ -14,11 +14,11 @@ from urllib.parse import quote, urlsplit
 
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
-from vgd_kernel.model.js.kinds import ArrayValue, BigInt
-from vgd_kernel.model.js.text import decode_component
-from vgd_kernel.model.js.values import in_order, is_number, number_text, to_json_text, to_text
-from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._headers import update
+from vgd_kernel.toolkit.js.kinds import ArrayValue, BigInt
+from vgd_kernel.toolkit.js.text import decode_component
+from vgd_kernel.toolkit.js.values import in_order, is_number, number_text, to_json_text, to_text
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 _PERCENT = re.compile(r"%(?![0-9a-fA-F]{2})")
 _NO_HOST = re.compile(r"[\s#%<>?@\[\\\]^|]")

@@ -13,10 +13,16 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.js.values import to_number
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.net.http import NetworkTimes
-from vgd_kernel.model.net.mqtt import (
+from vgd_kernel.nodes.network._mqtt_values import (
+    properties_of,
+    put_number,
+    to_payload,
+    user_properties,
+)
+from vgd_kernel.toolkit.js.values import to_number
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.net.http import NetworkTimes
+from vgd_kernel.toolkit.net.mqtt import (
     Done,
     MqttClient,
     MqttConnector,
@@ -26,17 +32,11 @@ from vgd_kernel.model.net.mqtt import (
     Version,
     matcher,
 )
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.model.runtime.buffering import derived_id
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.telemetry.events import StatusFill, StatusShape
-from vgd_kernel.nodes.network._mqtt_values import (
-    properties_of,
-    put_number,
-    to_payload,
-    user_properties,
-)
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.runtime.buffering import derived_id
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.telemetry.events import StatusFill, StatusShape
 
 Take = Callable[[MqttMessage], None]
 Refused = Callable[[BaseException], None]
@@ -90,7 +90,7 @@ class _Subscriber:
 
 
 class Broker:
-    """A broker node's shared connection. Implements `model.net.mqtt.MqttListener`."""
+    """A broker node's shared connection. Implements `toolkit.net.mqtt.MqttListener`."""
 
     def __init__(self, ctx: Context, values: dict[str, Any]) -> None:
         """``values`` are the broker node's settings, named as in the flow file."""

@@ -8,13 +8,13 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.js.text import readable
-from vgd_kernel.model.js.values import parse_float, to_json_text, to_text, type_name
-from vgd_kernel.model.net.mqtt import MqttMessage
-from vgd_kernel.model.telemetry.tracing import TraceContext
-from vgd_kernel.model.values.typed_inputs import parse_json
-from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._tcp_values import buffer_from
+from vgd_kernel.toolkit.js.text import readable
+from vgd_kernel.toolkit.js.values import parse_float, to_json_text, to_text, type_name
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 _TEXT_PROPERTIES = ("responseTopic", "contentType", "reasonString")
 _NOT_PUBLISHABLE = re.compile(r"[+#\b\f\n\r\t\v\0]")

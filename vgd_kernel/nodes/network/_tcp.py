@@ -10,11 +10,11 @@ from weakref import WeakKeyDictionary
 
 from vgd_kernel.model import Context
 from vgd_kernel.model.context import ContextStore
-from vgd_kernel.model.net.http import NetworkTimes
-from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.nodes.network._listening import keep_binding
 from vgd_kernel.nodes.network._tls import Tls
 from vgd_kernel.system.sockets import keep_alive
+from vgd_kernel.toolkit.net.http import NetworkTimes
+from vgd_kernel.toolkit.security.guard import guard_of
 
 QUICK_S = 0.02
 """Reconnect delay after a clean close, the same as in Node-RED."""

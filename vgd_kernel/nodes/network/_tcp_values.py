@@ -8,11 +8,11 @@ from typing import Any
 from vgd_kernel.model import Label
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import number
-from vgd_kernel.model.js.kinds import ObjectValue
-from vgd_kernel.model.js.text import from_base64
-from vgd_kernel.model.js.values import is_number, to_text, type_name
-from vgd_kernel.model.values.typed_inputs import to_buffer
-from vgd_kernel.model.values.well_formed import to_utf8
+from vgd_kernel.toolkit.js.kinds import ObjectValue
+from vgd_kernel.toolkit.js.text import from_base64
+from vgd_kernel.toolkit.js.values import is_number, to_text, type_name
+from vgd_kernel.toolkit.values.typed_inputs import to_buffer
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 BYTES_LABELS = {"buffer": "Buffer", "utf8": "Text", "base64": "Base64 text"}
 TCP_LABELS = (Label("tcp:{host}:{port}"), Label("tcp:{port}"))

@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 
 @dataclass(frozen=True, slots=True)

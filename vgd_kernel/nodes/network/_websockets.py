@@ -9,8 +9,8 @@ from typing import Any
 from vgd_kernel.model import Context, Message, clone
 from vgd_kernel.model.errors import ExpressionError, RequestError
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.net.http import MessageSocket
-from vgd_kernel.model.values.typed_inputs import parse_json
+from vgd_kernel.toolkit.net.http import MessageSocket
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 Open = Callable[[], Awaitable[MessageSocket]]
 

@@ -12,15 +12,15 @@ from vgd_kernel.model import ByField, Context, Label, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.net.http import (
+from vgd_kernel.model.node import hidden_field
+from vgd_kernel.toolkit.net.http import (
     HttpRequest,
     HttpResponse,
     HttpRoute,
     HttpServer,
     status_counts,
 )
-from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _PATTERN = re.compile(r"[:*?+()\[\]{}]")
 """Matches wildcards in a path. Node-RED always parses the bodies sent to such paths."""

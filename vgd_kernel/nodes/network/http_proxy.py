@@ -11,7 +11,7 @@ from pydantic import Field
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 
 class HttpProxy(NodeWithCredentials):

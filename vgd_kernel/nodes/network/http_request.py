@@ -25,24 +25,7 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, FlowError, RequestError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.js.values import to_number, to_text, truthy
-from vgd_kernel.model.net.http import (
-    HttpAnswer,
-    HttpCall,
-    HttpSession,
-    NetworkTimes,
-    http_session,
-)
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.runtime.circuits import Circuits
-from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.model.security.credentials import Credentials, NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, hosts_named
-from vgd_kernel.model.telemetry.tracing import TraceContext
-from vgd_kernel.model.values.typed_inputs import parse_json
-from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._digest import digest_header
 from vgd_kernel.nodes.network._headers import MARK, Header, drop_unchanged, mark_of, update
 from vgd_kernel.nodes.network._http_call import (
@@ -58,6 +41,23 @@ from vgd_kernel.nodes.network._http_call import (
     with_user,
     without_user,
 )
+from vgd_kernel.toolkit.js.kinds import ErrorValue
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.js.values import to_number, to_text, truthy
+from vgd_kernel.toolkit.net.http import (
+    HttpAnswer,
+    HttpCall,
+    HttpSession,
+    NetworkTimes,
+    http_session,
+)
+from vgd_kernel.toolkit.runtime.circuits import Circuits
+from vgd_kernel.toolkit.security.confinement import SandboxError
+from vgd_kernel.toolkit.security.credentials import Credentials, NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, hosts_named
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 _NOT_IN_HEADER = re.compile(r"[^\t\x20-\x7e\x80-\xff]")
 _OVERRIDE = (

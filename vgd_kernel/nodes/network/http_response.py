@@ -13,7 +13,9 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import NumberText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import (
+from vgd_kernel.nodes.network._express import ResponseBuilder, set_cookies
+from vgd_kernel.nodes.network._headers import drop_unchanged
+from vgd_kernel.toolkit.js.values import (
     is_number,
     parse_float,
     to_json_text,
@@ -21,11 +23,9 @@ from vgd_kernel.model.js.values import (
     truthy,
     type_name,
 )
-from vgd_kernel.model.llm.streaming import END, ERROR, TEXT, Piece, piece_of
-from vgd_kernel.model.net.http import HttpResponse, StreamedBody
-from vgd_kernel.model.values.well_formed import to_utf8
-from vgd_kernel.nodes.network._express import ResponseBuilder, set_cookies
-from vgd_kernel.nodes.network._headers import drop_unchanged
+from vgd_kernel.toolkit.llm.streaming import END, ERROR, TEXT, Piece, piece_of
+from vgd_kernel.toolkit.net.http import HttpResponse, StreamedBody
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 LAST_ANSWER_S = 5.0
 """Time for catch nodes to respond after an error, before a 500. Node-RED never responds."""

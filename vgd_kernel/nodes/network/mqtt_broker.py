@@ -9,10 +9,10 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._mqtt_broker import Broker
 from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, hosts_named
 
 _VERSION_5 = {"protocolVersion": ["5"]}
 

@@ -23,11 +23,11 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import parse_float
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription, can_subscribe
-from vgd_kernel.model.runtime.buffering import derived_id
 from vgd_kernel.nodes.network._mqtt_broker import Broker, Refused, Take, act
 from vgd_kernel.nodes.network._mqtt_values import QOS_LABELS, add_properties, read_payload
+from vgd_kernel.toolkit.js.values import parse_float
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttSubscription, can_subscribe
+from vgd_kernel.toolkit.runtime.buffering import derived_id
 
 ACTIONS = ("connect", "disconnect", "subscribe", "unsubscribe", "getSubscriptions")
 

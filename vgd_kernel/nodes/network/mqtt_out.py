@@ -20,9 +20,6 @@ from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import parse_float, truthy
-from vgd_kernel.model.net.mqtt import MqttMessage
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.nodes.network._mqtt_broker import Broker, act
 from vgd_kernel.nodes.network._mqtt_values import (
     QOS_LABELS,
@@ -33,6 +30,9 @@ from vgd_kernel.nodes.network._mqtt_values import (
     to_payload,
     user_properties,
 )
+from vgd_kernel.toolkit.js.values import parse_float, truthy
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _OWN = {
     "respTopic": "responseTopic", "correl": "correlationData", "contentType": "contentType",

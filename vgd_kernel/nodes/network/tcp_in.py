@@ -20,7 +20,6 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._tcp import Connection, Server, TcpClient, pool_of
 from vgd_kernel.nodes.network._tcp_values import (
     BYTES_LABELS,
@@ -30,6 +29,7 @@ from vgd_kernel.nodes.network._tcp_values import (
     unescape,
 )
 from vgd_kernel.nodes.network._tls import client_tls, server_tls
+from vgd_kernel.toolkit.security.guard import Reach, hosts_named
 
 
 class TcpIn(Node):

@@ -19,7 +19,6 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.guard import Reach, hosts_named
 from vgd_kernel.nodes.network._tcp import Connection, Server, TcpClient, ignore, pool_of
 from vgd_kernel.nodes.network._tcp_values import (
     TCP_LABELS,
@@ -28,6 +27,7 @@ from vgd_kernel.nodes.network._tcp_values import (
     to_text_bytes,
 )
 from vgd_kernel.nodes.network._tls import client_tls, server_tls
+from vgd_kernel.toolkit.security.guard import Reach, hosts_named
 
 
 class TcpOut(Node):

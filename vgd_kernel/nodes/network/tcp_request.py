@@ -25,13 +25,13 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import called_text, parse_float, to_number, to_text
-from vgd_kernel.model.net.http import NetworkTimes
-from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
-from vgd_kernel.model.values.well_formed import to_utf8
 from vgd_kernel.nodes.network._tcp import Connection, open_connection
 from vgd_kernel.nodes.network._tcp_values import count_text, port_of, unescape
 from vgd_kernel.nodes.network._tls import Tls, client_tls
+from vgd_kernel.toolkit.js.values import called_text, parse_float, to_number, to_text
+from vgd_kernel.toolkit.net.http import NetworkTimes
+from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 _ESCAPES = {"\\n": 10, "\\r": 13, "\\t": 9, "\\e": 27, "\\f": 12, "\\0": 0}
 

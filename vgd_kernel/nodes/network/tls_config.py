@@ -13,14 +13,14 @@ from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.js.system_errors import described
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.node import hidden_field
-from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.values.typed_inputs import environment_text
 from vgd_kernel.nodes.network._tls import Material, from_pkcs12
+from vgd_kernel.toolkit.js.system_errors import described
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.values.typed_inputs import environment_text
 
 _FILES = {"certType": ["files"]}
 

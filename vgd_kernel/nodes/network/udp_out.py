@@ -13,9 +13,9 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_number, to_text
 from vgd_kernel.nodes.network._tcp_values import datagram, port_of
 from vgd_kernel.nodes.network._udp import UdpSocket, error_name, join_group, sockets_of
+from vgd_kernel.toolkit.js.values import to_number, to_text
 
 
 class UdpOut(Node):

@@ -10,16 +10,16 @@ from pydantic import Field, PrivateAttr
 from vgd_kernel.model import Context, Node, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import NumberText, Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.net.http import (
+from vgd_kernel.nodes.network._headers import Header
+from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.net.http import (
     MessageSocket,
     NetworkTimes,
     SocketCall,
     http_session,
 )
-from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
-from vgd_kernel.nodes.network._headers import Header
-from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
+from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
 
 
 class WebsocketClient(Node):

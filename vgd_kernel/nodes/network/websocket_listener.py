@@ -10,8 +10,8 @@ from vgd_kernel.model import Context, Node, NodeSpec, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.nodes.network._websockets import WHOLE_MESSAGE_HINT, Sockets
+from vgd_kernel.toolkit.net.http import HttpServer
 
 
 class WebsocketListener(Node):

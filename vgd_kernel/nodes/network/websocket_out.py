@@ -6,9 +6,9 @@ from typing import ClassVar
 
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, config_field
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.js.values import to_json_text, to_text, type_name
-from vgd_kernel.model.llm.streaming import piece_of
 from vgd_kernel.nodes.network._websockets import WEBSOCKET_NODE, Sockets
+from vgd_kernel.toolkit.js.values import to_json_text, to_text, type_name
+from vgd_kernel.toolkit.llm.streaming import piece_of
 
 
 class WebsocketOut(Node):

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 
 from vgd_kernel.model import UNDEFINED, Context, Message, clone
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.js.values import parse_float, to_number, whole
+from vgd_kernel.toolkit.js.values import parse_float, to_number, whole
 
 BOM = "\ufeff"
 """The byte order mark, which Excel and other programs write at the start of a file."""

@@ -7,9 +7,6 @@ from typing import Any, Protocol
 
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.values import called_text, ensured_text, own_keys, to_text, type_name
-from vgd_kernel.model.values.paths import read
-from vgd_kernel.model.values.table_values import native_rows
 from vgd_kernel.nodes.parser._csv_reader import (
     Cell,
     CsvOptions,
@@ -19,6 +16,9 @@ from vgd_kernel.nodes.parser._csv_reader import (
     quoted,
     read_names,
 )
+from vgd_kernel.toolkit.js.values import called_text, ensured_text, own_keys, to_text, type_name
+from vgd_kernel.toolkit.values.paths import read
+from vgd_kernel.toolkit.values.table_values import native_rows
 
 NO_COLUMNS = "No columns template specified for object -> CSV."
 

@@ -7,8 +7,8 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.values import to_json_text, to_text
 from vgd_kernel.system.json_schema import import_jsonschema
+from vgd_kernel.toolkit.js.values import to_json_text, to_text
 
 Finding = dict[str, Any]
 """``instancePath``, ``schemaPath``, ``keyword``, ``params`` and ``message``."""

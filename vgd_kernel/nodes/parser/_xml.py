@@ -16,7 +16,7 @@ from xml.parsers import expat
 
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import ExpressionError, ThrownError
-from vgd_kernel.model.js.values import in_order, to_text, truthy
+from vgd_kernel.toolkit.js.values import in_order, to_text, truthy
 
 _NAME = "#name"
 _CDATA = "#cdata"

@@ -10,9 +10,9 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.js.kinds import ErrorValue, ObjectValue
-from vgd_kernel.model.js.values import in_order, number_text, to_iso, to_text
-from vgd_kernel.model.values.table_values import native_list, native_value
+from vgd_kernel.toolkit.js.kinds import ErrorValue, ObjectValue
+from vgd_kernel.toolkit.js.values import in_order, number_text, to_iso, to_text
+from vgd_kernel.toolkit.values.table_values import native_list, native_value
 
 _NO_TEXT = re.compile(
     r"""~|null|Null|NULL|true|True|TRUE|false|False|FALSE|<<

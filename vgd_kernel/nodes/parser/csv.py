@@ -12,8 +12,6 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import parse_float, type_name
-from vgd_kernel.model.values.table_values import row_losses
 from vgd_kernel.nodes.parser._csv_reader import (
     BAD_TEMPLATE,
     CsvInput,
@@ -24,6 +22,8 @@ from vgd_kernel.nodes.parser._csv_reader import (
     RfcReader,
 )
 from vgd_kernel.nodes.parser._csv_writer import LegacyWriter, RfcWriter, Writer
+from vgd_kernel.toolkit.js.values import parse_float, type_name
+from vgd_kernel.toolkit.values.table_values import row_losses
 
 
 class Csv(Node):

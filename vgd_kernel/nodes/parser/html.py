@@ -21,9 +21,9 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_text, truthy, type_name
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser import _html
+from vgd_kernel.toolkit.js.values import to_text, truthy, type_name
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 
 class Html(Node):

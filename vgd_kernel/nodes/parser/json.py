@@ -20,9 +20,9 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, PathText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_json_text, to_text, truthy, type_name
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target, parse_json
 from vgd_kernel.nodes.parser._schema import Finding, compile_schema, findings_text
+from vgd_kernel.toolkit.js.values import to_json_text, to_text, truthy, type_name
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target, parse_json
 
 _TEXT = (str, bytes, bytearray)
 

@@ -9,11 +9,11 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import PathText, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.libraries import library
-from vgd_kernel.model.js.values import truthy, type_name
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser._xml import XmlWriter, read_xml
+from vgd_kernel.toolkit.js.libraries import library
+from vgd_kernel.toolkit.js.values import truthy, type_name
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 _COMPACT = {"renderOpts": {"pretty": False}}
 

@@ -9,10 +9,10 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receiv
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.libraries import yaml_reader
-from vgd_kernel.model.js.values import type_name
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
 from vgd_kernel.nodes.parser._yaml_writer import dump_yaml
+from vgd_kernel.toolkit.js.libraries import yaml_reader
+from vgd_kernel.toolkit.js.values import type_name
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 
 class Yaml(Node):

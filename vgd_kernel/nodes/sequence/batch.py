@@ -21,10 +21,10 @@ from vgd_kernel.model.fields import (
     number,
 )
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_number, to_text, type_name
-from vgd_kernel.model.runtime.buffering import Backlog
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.nodes.function._delay_timing import Interval
+from vgd_kernel.toolkit.js.values import to_number, to_text, type_name
+from vgd_kernel.toolkit.runtime.buffering import Backlog
 
 
 class BatchTopic(Item):

@@ -28,11 +28,13 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, PathText, Text, check_input, checked, field, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.jsonata_errors import JsonataError
-from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.js.text import from_code_units
-from vgd_kernel.model.js.values import (
+from vgd_kernel.model.services import limits_of
+from vgd_kernel.nodes.sequence.split import unescape
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata_errors import JsonataError
+from vgd_kernel.toolkit.js.kinds import ErrorValue
+from vgd_kernel.toolkit.js.text import from_code_units
+from vgd_kernel.toolkit.js.values import (
     in_order,
     is_number,
     to_json_text,
@@ -40,11 +42,9 @@ from vgd_kernel.model.js.values import (
     to_text,
     type_name,
 )
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.typed_inputs import compile_input, parse_json, to_buffer
-from vgd_kernel.nodes.sequence.split import unescape
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, parse_json, to_buffer
 
 _CUSTOM = {"mode": ["custom"]}
 _REDUCE = {"mode": ["reduce"]}

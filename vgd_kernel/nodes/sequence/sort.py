@@ -21,11 +21,11 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text, check_input, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.jsonata_errors import JsonataError
-from vgd_kernel.model.js.values import less, strict_equal, to_number, to_text
 from vgd_kernel.model.services import limits_of
-from vgd_kernel.model.values.typed_inputs import compile_input, compile_target
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.jsonata_errors import JsonataError
+from vgd_kernel.toolkit.js.values import less, strict_equal, to_number, to_text
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, compile_target
 
 ItemT = TypeVar("ItemT")
 

@@ -24,12 +24,12 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import NumberText, PathText, Text, checked, has_environment
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.text import code_units, from_code_units
-from vgd_kernel.model.js.values import in_order, parse_float, type_name
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.table_values import native_list, row_losses
-from vgd_kernel.model.values.typed_inputs import (
+from vgd_kernel.toolkit.js.text import code_units, from_code_units
+from vgd_kernel.toolkit.js.values import in_order, parse_float, type_name
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.table_values import native_list, row_losses
+from vgd_kernel.toolkit.values.typed_inputs import (
     compile_input,
     compile_target,
     parse_json,

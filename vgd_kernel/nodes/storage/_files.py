@@ -16,12 +16,12 @@ from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import check_input, field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.system_errors import described
-from vgd_kernel.model.js.text import code_units, from_base64
-from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.runtime.folders import Access, file_locator
-from vgd_kernel.model.values.typed_inputs import compile_input
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.js.system_errors import described
+from vgd_kernel.toolkit.js.text import code_units, from_base64
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.runtime.folders import Access, file_locator
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 FILENAME_TYPES = ("str", "msg", "jsonata", "env")
 

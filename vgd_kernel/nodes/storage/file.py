@@ -28,11 +28,6 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.js.values import to_json_text, to_text, type_name
-from vgd_kernel.model.runtime.buffering import Release
-from vgd_kernel.model.runtime.folders import Input, inputs_named
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.nodes.storage._files import (
     ENCODING_HINT,
     FILENAME_TYPES,
@@ -43,6 +38,11 @@ from vgd_kernel.nodes.storage._files import (
     file_error,
     located,
 )
+from vgd_kernel.toolkit.js.values import to_json_text, to_text, type_name
+from vgd_kernel.toolkit.runtime.buffering import Release
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 _WRITING = {"overwriteFile": ["false", "true"]}
 

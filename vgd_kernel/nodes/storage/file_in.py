@@ -26,10 +26,10 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.js.kinds import ErrorValue
-from vgd_kernel.model.runtime.folders import Input, inputs_named
 from vgd_kernel.nodes.storage import _files
 from vgd_kernel.nodes.storage._files import ENCODING_HINT
+from vgd_kernel.toolkit.js.kinds import ErrorValue
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
 
 CHUNK_BYTES = 64 * 1024
 """The read size, the same as for Node.js streams."""

@@ -15,8 +15,8 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
-from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.toolkit.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.toolkit.security.guard import guard_of
 
 POLL_S = 0.2
 """The polling interval. Node-RED also reports changes every 0.2 s."""

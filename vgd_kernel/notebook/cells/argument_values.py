@@ -16,10 +16,10 @@ from typing import Any
 
 from vgd_kernel.feature import PACKAGE, features
 from vgd_kernel.model import Node
-from vgd_kernel.model.builder.messages import expr, msg
-from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.cells.recorder import UNKNOWN
+from vgd_kernel.toolkit.builder.messages import expr, msg
+from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol, literal
 
 _OPERATORS: dict[type[ast.AST], Callable[..., Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul, ast.Div: operator.truediv,

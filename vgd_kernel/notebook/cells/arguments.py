@@ -10,7 +10,6 @@ from difflib import SequenceMatcher
 from itertools import zip_longest
 from typing import Any, NamedTuple
 
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.notebook.cells.argument_values import (
     EVALUATION_ERRORS,
     Values,
@@ -19,6 +18,7 @@ from vgd_kernel.notebook.cells.argument_values import (
 )
 from vgd_kernel.notebook.cells.recorder import UNKNOWN
 from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.toolkit.builder.symbols import literal
 
 Argument = ast.expr | ast.keyword
 

@@ -13,8 +13,6 @@ from contextlib import suppress
 from functools import lru_cache
 from typing import Any, NamedTuple
 
-from vgd_kernel.model.builder.symbols import NodeId
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.cells import variables
 from vgd_kernel.notebook.cells.argument_values import EVALUATION_ERRORS, Values, is_builder_name
 from vgd_kernel.notebook.cells.arguments import Argument, value_of
@@ -25,6 +23,8 @@ from vgd_kernel.notebook.cells.fields import keys_of, signature_of_step, written
 from vgd_kernel.notebook.cells.recorder import Call, Data, fields_of
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, read_names
+from vgd_kernel.toolkit.builder.symbols import NodeId
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _TAKE_FIELDS = ("add", "place", "configure", "set")
 NO_SETTINGS = frozenset({"id", "name", "wires", "x", "y", "z", "g"})

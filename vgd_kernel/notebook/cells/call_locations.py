@@ -19,8 +19,6 @@ from functools import lru_cache
 from types import CodeType
 from typing import Any
 
-from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.cells.argument_values import (
     EVALUATION_ERRORS,
     Values,
@@ -31,6 +29,8 @@ from vgd_kernel.notebook.cells.argument_values import (
 from vgd_kernel.notebook.cells.recorder import Call, Execution
 from vgd_kernel.notebook.cells.text import CellText, Mark
 from vgd_kernel.notebook.node_ref import Gathered
+from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol, literal
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 FUNCTIONS_MAGIC = "%%flow"
 

@@ -10,8 +10,8 @@ from functools import lru_cache
 from types import FunctionType
 from typing import Any
 
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.node_ref import Gathered, NodeRef
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAX_ITEMS = 1000
 """A longer collection is data, and is not searched for nodes."""

@@ -7,9 +7,9 @@ import re
 from collections.abc import Iterator, Sequence
 from typing import Any
 
-from vgd_kernel.model.builder.symbols import call_code
 from vgd_kernel.notebook.cells.call_locations import receiver_of
 from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.toolkit.builder.symbols import call_code
 
 WIDTH = 88
 INDENT = "    "

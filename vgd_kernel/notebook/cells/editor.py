@@ -11,9 +11,6 @@ from dataclasses import replace
 from itertools import count, pairwise
 from typing import Any
 
-from vgd_kernel.model.builder.defaults import free_id, new_tab
-from vgd_kernel.model.builder.symbols import literal
-from vgd_kernel.model.builder.variable_names import data_name
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
@@ -30,6 +27,9 @@ from vgd_kernel.notebook.cells.message_names import message_name
 from vgd_kernel.notebook.cells.replay import Draft, Replay, ReplayError, Statement, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.node_ref import NodeRef
+from vgd_kernel.toolkit.builder.defaults import free_id, new_tab
+from vgd_kernel.toolkit.builder.symbols import literal
+from vgd_kernel.toolkit.builder.variable_names import data_name
 
 WIRES = ("wire", "unwire")
 ANYTHING = ("add", "remove", "field", *WIRES)

@@ -9,11 +9,6 @@ from dataclasses import replace
 from functools import partial
 from typing import Any
 
-from vgd_kernel.model.builder.calls import OutputRef
-from vgd_kernel.model.builder.decompiler import python_value
-from vgd_kernel.model.builder.defaults import first_tab
-from vgd_kernel.model.builder.signatures import Signature, signature_of
-from vgd_kernel.model.builder.symbols import Expression, is_keyword_argument, literal
 from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.flow import Entry, strings_in
@@ -26,6 +21,11 @@ from vgd_kernel.notebook.cells.editor import WIRES, Editor, edited
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
+from vgd_kernel.toolkit.builder.calls import OutputRef
+from vgd_kernel.toolkit.builder.decompiler import python_value
+from vgd_kernel.toolkit.builder.defaults import first_tab
+from vgd_kernel.toolkit.builder.signatures import Signature, signature_of
+from vgd_kernel.toolkit.builder.symbols import Expression, is_keyword_argument, literal
 
 SETTERS = ("configure", "set", "update", "move")
 

@@ -15,15 +15,15 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.builder.defaults import free_position, start_behind
 from vgd_kernel.model.document.layout import STEP_X, STEP_Y
 from vgd_kernel.model.document.pins import pins_of, without_pin
 from vgd_kernel.model.document.wiring import in_input_order, reachable
 from vgd_kernel.model.flow import Change, Entry
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.cells.comparison import PLACES, Wire, wires_in
 from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.drawn.identity import Fingerprint, fingerprint, follow
+from vgd_kernel.toolkit.builder.defaults import free_position, start_behind
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -5,10 +5,10 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from vgd_kernel.model.builder.variable_names import origins_of
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.toolkit.builder.variable_names import origins_of
 
 _OUTPUTS = {
     "batch": "batched {}",

@@ -9,10 +9,6 @@ from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any
 
-from vgd_kernel.model.builder.calls import OutputRef
-from vgd_kernel.model.builder.defaults import first_tab, free_id, new_tab
-from vgd_kernel.model.builder.names import FLOW_ATTRIBUTES, NODE_ATTRIBUTES, attribute_name, methods
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.argument_values import module_of
@@ -37,6 +33,15 @@ from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Statement
 from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
 from vgd_kernel.notebook.cells.wires import source_code, step_that_wires
+from vgd_kernel.toolkit.builder.calls import OutputRef
+from vgd_kernel.toolkit.builder.defaults import first_tab, free_id, new_tab
+from vgd_kernel.toolkit.builder.names import (
+    FLOW_ATTRIBUTES,
+    NODE_ATTRIBUTES,
+    attribute_name,
+    methods,
+)
+from vgd_kernel.toolkit.builder.symbols import literal
 
 Namer = Callable[[str, int], str]
 

@@ -15,12 +15,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.app import secret_store
-from vgd_kernel.model.builder.defaults import first_tab
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry, FlowDocument, parse_entries, strings_in
-from vgd_kernel.model.security.literal_secrets import literals_in
 from vgd_kernel.notebook.cells import sources as other_sources
 from vgd_kernel.notebook.cells import writer
 from vgd_kernel.notebook.cells.bindings import (
@@ -51,6 +48,9 @@ from vgd_kernel.notebook.drawn.notebook import notebook_shell
 from vgd_kernel.notebook.node_ref import NodeRef
 from vgd_kernel.services.secrets.intake import Intake, has_moved_mark, marked
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.toolkit.builder.defaults import first_tab
+from vgd_kernel.toolkit.builder.symbols import literal
+from vgd_kernel.toolkit.security.literal_secrets import literals_in
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

@@ -18,9 +18,9 @@ from types import CodeType, FrameType, ModuleType
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from vgd_kernel.model import Node
-from vgd_kernel.model.builder.symbols import NodeId, Symbol
 from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.notebook.drawn import notebook
+from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

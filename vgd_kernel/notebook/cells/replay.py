@@ -15,7 +15,6 @@ from functools import cache, cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import Registry
-from vgd_kernel.model.builder.signatures import OPTIONS
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
@@ -38,6 +37,7 @@ from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, Data, fields_of
 from vgd_kernel.notebook.cells.text import CellText
 from vgd_kernel.notebook.node_methods import add_node, signature_in, with_waiting
 from vgd_kernel.notebook.node_ref import Gathered, NodeLike, NodeRef
+from vgd_kernel.toolkit.builder.signatures import OPTIONS
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

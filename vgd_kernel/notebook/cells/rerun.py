@@ -18,8 +18,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from weakref import WeakSet
 
-from vgd_kernel.model.builder.defaults import free_id
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.flow import Change, FlowDocument, document_lock
 from vgd_kernel.model.registry import entry_name
@@ -28,6 +26,8 @@ from vgd_kernel.notebook.cells.comparison import PLACES
 from vgd_kernel.notebook.cells.recorder import UNKNOWN
 from vgd_kernel.notebook.cells.rewinding import Effect, Entries, redo, undo
 from vgd_kernel.notebook.drawn import notebook
+from vgd_kernel.toolkit.builder.defaults import free_id
+from vgd_kernel.toolkit.builder.symbols import NodeId
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

@@ -11,8 +11,6 @@ from dataclasses import replace
 from itertools import count
 from pathlib import Path
 
-from vgd_kernel.model.builder.defaults import free_id
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument
 from vgd_kernel.notebook.cell_flow import flow_of_cell
@@ -24,6 +22,8 @@ from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Step, scratch_flow
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.cells.writer import new_cell
+from vgd_kernel.toolkit.builder.defaults import free_id
+from vgd_kernel.toolkit.builder.symbols import literal
 
 MAX_PASTED = 50
 """More new nodes than this are offered as a flow file."""

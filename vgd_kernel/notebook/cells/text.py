@@ -14,8 +14,8 @@ from functools import cached_property, lru_cache
 from itertools import accumulate
 from typing import NamedTuple
 
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.cells.recorder import Call
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 Mark = Call | tuple[Call, ...]
 """The record of a call or ``>>``, or of all calls of a statement that is not interpreted."""

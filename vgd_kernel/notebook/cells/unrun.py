@@ -10,12 +10,12 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vgd_kernel.model.builder.names import methods
 from vgd_kernel.notebook.cells.cell_names import names_in
 from vgd_kernel.notebook.cells.editor import Editor, EditRefused
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Statement
 from vgd_kernel.notebook.cells.text import CellText, other_cell, read_names
 from vgd_kernel.notebook.node_ref import NodeRef
+from vgd_kernel.toolkit.builder.names import methods
 
 _BUILDING = frozenset(
     "add configure connect group place remove set unwire update wire".split()  # noqa: SIM905

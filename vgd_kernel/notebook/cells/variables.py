@@ -9,7 +9,6 @@ from dataclasses import replace
 from typing import Any, cast
 
 from vgd_kernel.model import Node
-from vgd_kernel.model.builder.symbols import NodeId, Symbol, literal
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.notebook.cells.argument_values import (
@@ -25,6 +24,7 @@ from vgd_kernel.notebook.cells.recorder import UNKNOWN, Call, fields_of, functio
 from vgd_kernel.notebook.cells.replay import Replay, Statement, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit, read_names
 from vgd_kernel.notebook.node_ref import code_of_definition
+from vgd_kernel.toolkit.builder.symbols import NodeId, Symbol, literal
 
 
 def known_values(replay: Replay, step: Step) -> Mapping[str, Any]:

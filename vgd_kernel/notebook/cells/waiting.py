@@ -11,7 +11,6 @@ from collections.abc import Mapping
 from functools import partial
 from typing import Any
 
-from vgd_kernel.model.builder.names import AFTER, foreign_type_of_method
 from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.notebook.cells.argument_values import Values
 from vgd_kernel.notebook.cells.arguments import Arguments
@@ -21,6 +20,7 @@ from vgd_kernel.notebook.cells.fields import signature_for
 from vgd_kernel.notebook.cells.replay import Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.cells.wires import gathered_items, is_after
+from vgd_kernel.toolkit.builder.names import AFTER, foreign_type_of_method
 
 
 def remove_after(editor: Editor) -> None:

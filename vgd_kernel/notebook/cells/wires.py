@@ -9,7 +9,6 @@ from functools import partial
 from itertools import combinations
 from typing import Any
 
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.notebook.cells import chains
 from vgd_kernel.notebook.cells.argument_values import Values
@@ -27,6 +26,7 @@ from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Output, Replay, Step
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.node_ref import Gathered
+from vgd_kernel.toolkit.builder.symbols import literal
 
 
 def step_that_wires(replay: Replay, wire: Wire, *, removed: bool = False) -> Step | None:

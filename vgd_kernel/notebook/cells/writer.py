@@ -18,8 +18,6 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model import Registry
-from vgd_kernel.model.builder.defaults import first_tab, new_tab
-from vgd_kernel.model.builder.symbols import literal
 from vgd_kernel.model.checks import ignored_fields
 from vgd_kernel.model.document.wiring import in_input_order
 from vgd_kernel.model.flow import Entry
@@ -33,6 +31,8 @@ from vgd_kernel.notebook.cells.recorder import Call
 from vgd_kernel.notebook.cells.replay import Draft, Replay, Statement, with_cached_types
 from vgd_kernel.notebook.cells.text import CellText, Edit
 from vgd_kernel.notebook.node_ref import NodeRef
+from vgd_kernel.toolkit.builder.defaults import first_tab, new_tab
+from vgd_kernel.toolkit.builder.symbols import literal
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow

@@ -16,16 +16,12 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
-from vgd_kernel.model.builder.signatures import signature_of
 from vgd_kernel.model.errors import FlowError, PlatformError, UnknownNodeError
 from vgd_kernel.model.flow import Change, Entry, FlowDocument, document_lock
 from vgd_kernel.model.registry import Registry, entry_name
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, same
 from vgd_kernel.model.revisions.three_way import Conflict
 from vgd_kernel.model.revisions.wires import wires_in
-from vgd_kernel.model.security.literal_secrets import literals_in, replace_literals
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.drawn.edits import (
     Edit,
     Edits,
@@ -48,6 +44,10 @@ from vgd_kernel.notebook.drawn.rewiring import Dispute, History, Rewiring
 from vgd_kernel.notebook.drawn.spacing import Spacing
 from vgd_kernel.notebook.drawn.store import EditStore
 from vgd_kernel.services.secrets.intake import Intake
+from vgd_kernel.toolkit.builder.signatures import signature_of
+from vgd_kernel.toolkit.security.literal_secrets import literals_in, replace_literals
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.notebook import Notebook

@@ -17,8 +17,8 @@ from vgd_kernel.model.flow import Change, Entry
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.revisions.difference import MISSING, same
 from vgd_kernel.model.revisions.three_way import Merged, merge
-from vgd_kernel.model.security.secret_stripping import with_secrets, without_secrets
 from vgd_kernel.notebook.drawn.identity import renamed, state_of
+from vgd_kernel.toolkit.security.secret_stripping import with_secrets, without_secrets
 
 _PLACES = ("x", "y", "w", "h")
 _REFERENCES = frozenset({"wires", "links", "scope", "nodes"})

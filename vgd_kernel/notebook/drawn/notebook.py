@@ -27,10 +27,10 @@ from itertools import islice, pairwise
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.comms import is_control_message
 from vgd_kernel.notebook.front_ends import voila_notebook_name
 from vgd_kernel.settings import whole_environment
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _NAMES = ("PAPERMILL_INPUT_PATH", "__vsc_ipynb_file__")
 """Variables by which papermill (``--inject-input-path``) and VS Code name the notebook."""

@@ -5,16 +5,16 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from vgd_kernel.model.builder.signatures import signature_of
-from vgd_kernel.model.convert.svg import OVERRIDES_HEADING
 from vgd_kernel.model.document.step_settings import STEP_KEYS, stored_step_settings
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, has_role
 from vgd_kernel.model.revisions.difference import MISSING, EntryNames, FieldDifference, differences
 from vgd_kernel.model.revisions.wires import Wire, wires_in
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.drawn.rewiring import contracted
+from vgd_kernel.toolkit.builder.signatures import signature_of
+from vgd_kernel.toolkit.convert.svg import OVERRIDES_HEADING
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 _NOT_SETTINGS = frozenset({"id", "x", "y", "w", "h", "wires"})
 _MAX_LENGTH, _CONTEXT = 80, 20

@@ -22,7 +22,6 @@ from weakref import WeakSet
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import document_lock
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.notebook.comms import create_comm
 from vgd_kernel.notebook.drawn.contents import Contents
 from vgd_kernel.notebook.drawn.drafts import Delivery, Draft, read_drafts, write_draft
@@ -49,6 +48,7 @@ from vgd_kernel.notebook.drawn.ownership import (
 from vgd_kernel.notebook.drawn.record import Anchor, Record, Sheet
 from vgd_kernel.notebook.front_ends import NOT_SAVED
 from vgd_kernel.notebook.output import saved_output
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.drawn.canvas_merge import EditTracker

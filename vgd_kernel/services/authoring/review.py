@@ -15,8 +15,8 @@ from vgd_kernel.model import Node
 from vgd_kernel.model.catalog.palette import describe
 from vgd_kernel.model.errors import Severity
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import GROUP
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 KEYWORD = "vgd-nodes"
 """The keyword that identifies node packages in a package index."""
@@ -80,7 +80,10 @@ def review_files(package: Distribution, root: Path) -> Iterator[Finding]:
         for module in sorted(_imports(content)):
             top = module.partition(".")[0]
             if top == "vgd_kernel":
-                if module.split(".")[:2] != ["vgd_kernel", "model"]:
+                if module.split(".")[:2] not in (
+                    ["vgd_kernel", "model"],
+                    ["vgd_kernel", "toolkit"],
+                ):
                     text = (
                         f"It imports {module}, which is internal and may change. Use "
                         "vgd_kernel.model and ctx."

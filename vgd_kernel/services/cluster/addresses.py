@@ -7,9 +7,9 @@ import socket
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.security.handshake_errors import JOIN
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.services.security.identity import Identity

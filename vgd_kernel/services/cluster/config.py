@@ -5,7 +5,7 @@ from typing import Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr
 
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.units.times import Seconds
 
 BUSY_LIMIT_S = 300.0
 """The default of ``busy_limit_s``."""

@@ -7,8 +7,8 @@ from functools import wraps
 from types import ModuleType
 from typing import Any
 
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.system import patches
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 QUIET = {
     "distributed": {

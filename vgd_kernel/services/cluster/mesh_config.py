@@ -5,7 +5,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.net.loopback import is_loopback
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 DEFAULT_PORT = 8791
 """The default port of a member; gossip uses the next port."""

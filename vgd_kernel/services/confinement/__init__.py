@@ -2,9 +2,9 @@
 
 A *policy* is the strictest combination of the platform's settings, the flow and the node. The
 platform's policy is sent along as a *sandbox* node in the flow
-(`vgd_kernel.model.security.confinement`). Workers run under rlimits, Landlock and seccomp, and
+(`vgd_kernel.toolkit.security.confinement`). Workers run under rlimits, Landlock and seccomp, and
 inside bubblewrap where available. Their output is never trusted or unpickled. Nodes that would
-bypass the policy are rejected (`vgd_kernel.model.security.confinement_rules`), and sandboxed
+bypass the policy are rejected (`vgd_kernel.toolkit.security.confinement_rules`), and sandboxed
 JavaScript gets one process per node (`vgd_kernel.services.nodejs.functions`).
 
 - Access rules: `config` (the administrator's), `grants` (the owner's) and `access`.

@@ -16,9 +16,12 @@ from vgd_kernel.model.errors import FlowError, NodeConfigError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import entry_name, installed
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.security.confinement import FOLDER, TRUSTED, Policy
-from vgd_kernel.model.security.confinement_rules import (
+from vgd_kernel.services.confinement.config import Place, SandboxSettings
+from vgd_kernel.services.confinement.entries import asked_by, confined
+from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.security.confinement import FOLDER, TRUSTED, Policy
+from vgd_kernel.toolkit.security.confinement_rules import (
     address_of,
     allowed_as,
     allows_class,
@@ -28,10 +31,7 @@ from vgd_kernel.model.security.confinement_rules import (
     refused_reach,
     violation_of,
 )
-from vgd_kernel.model.security.guard import Guard, Reach
-from vgd_kernel.services.confinement.config import Place, SandboxSettings
-from vgd_kernel.services.confinement.entries import asked_by, confined
-from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
+from vgd_kernel.toolkit.security.guard import Guard, Reach
 
 Json = dict[str, Any]
 

@@ -6,8 +6,8 @@ from typing import Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator
 
-from vgd_kernel.model.security.confinement import FOLDER, OUTPUT, TRUSTED, Policy, listed
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.security.confinement import FOLDER, OUTPUT, TRUSTED, Policy, listed
+from vgd_kernel.toolkit.units.times import Seconds
 
 Place = Literal["deployments", "jobs", "spaces", "imported"]
 

@@ -22,14 +22,6 @@ from vgd_kernel.engine.execution.sandbox_guard import PolicyGuard
 from vgd_kernel.model import UNDEFINED, Context, Message, Timer
 from vgd_kernel.model.context import ContextStore, Scope
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.code_analysis import python_paths
-from vgd_kernel.model.python.environment import Installation
-from vgd_kernel.model.runtime.batch_handler import Pipeline, Ticket
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.security.confinement import NodeCode, Policy, SandboxError
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import LogLevel, StatusFill, StatusShape
 from vgd_kernel.nodes.function._python_code import compile_code, is_body
 from vgd_kernel.nodes.function._python_display import PLOTLY
 from vgd_kernel.services.confinement.frames import MESSAGE
@@ -42,6 +34,14 @@ from vgd_kernel.services.interrupts import interruptible
 from vgd_kernel.system import posix
 from vgd_kernel.system.process import describe_exit
 from vgd_kernel.system.signals import INTERRUPT
+from vgd_kernel.toolkit.python.code_analysis import python_paths
+from vgd_kernel.toolkit.python.environment import Installation
+from vgd_kernel.toolkit.runtime.batch_handler import Pipeline, Ticket
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.security.confinement import NodeCode, Policy, SandboxError
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import LogLevel, StatusFill, StatusShape
 
 MAX_TIMERS = 10_000
 MAX_CHARACTERS = 10_000

@@ -12,10 +12,10 @@ from typing import Any
 
 from vgd_kernel.engine.execution.sandbox_guard import check_host
 from vgd_kernel.model.errors import MessageError, VgdError
-from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.services.confinement.busy_poll import BusyPoller
 from vgd_kernel.services.confinement.frames import ANSWER, HEAD, Codec
 from vgd_kernel.system import posix
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
 
 READ_BYTES = 1 << 16
 """Read size per loop iteration, so that one flooding worker cannot stall the others."""

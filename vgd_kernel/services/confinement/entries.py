@@ -9,8 +9,8 @@ from typing import Any
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type, installed
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.nodes.common.sandbox import Sandbox
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 
 def confined(entries: Iterable[Entry], policy: Policy, name: str) -> list[Entry]:

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping
 
-from vgd_kernel.model.security.confinement import LEVELS, Level, Policy, SandboxError
+from vgd_kernel.toolkit.security.confinement import LEVELS, Level, Policy, SandboxError
 
 Layers = Mapping[str, str]
 """Maps each layer to the reason that it is missing, or to "" if it is active."""

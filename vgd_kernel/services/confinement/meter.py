@@ -7,7 +7,7 @@ import time
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.security.confinement import Policy, SandboxError, Violation
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError, Violation
 
 MAX_THREADS = 64
 MAX_FILES = 1000

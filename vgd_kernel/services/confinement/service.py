@@ -10,10 +10,6 @@ from weakref import WeakValueDictionary
 
 from vgd_kernel.model import Context, Receive
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.environment import installation_of
-from vgd_kernel.model.python.table_functions import TableCall
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.confinement import NodeCode, Policy
 from vgd_kernel.services.confinement.confined_node import (
     ConfinedEnvironmentNode,
     ConfinedNode,
@@ -25,6 +21,10 @@ from vgd_kernel.services.confinement.supervisor import Supervisor
 from vgd_kernel.services.confinement.view import View
 from vgd_kernel.services.confinement.zygotes import Zygote, zygote_of
 from vgd_kernel.system.host import CAN_FORK
+from vgd_kernel.toolkit.python.environment import installation_of
+from vgd_kernel.toolkit.python.table_functions import TableCall
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.confinement import NodeCode, Policy
 
 TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 """Imported by a second zygote, whose workers run the code that names one of them."""
@@ -33,7 +33,7 @@ TABLES = ("numpy", "numpy.random", "pandas", "pyarrow")
 class ServiceWorker(Supervisor):
     """A sandboxed worker that holds one object for a service and calls functions on it.
 
-    Implements `vgd_kernel.model.security.confinement.ConfinedPlace`.
+    Implements `vgd_kernel.toolkit.security.confinement.ConfinedPlace`.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ def _name(function: Callable[..., Any]) -> str:
 
 
 class ForkedSandboxes:
-    """Implements `vgd_kernel.model.security.confinement.Sandboxes`."""
+    """Implements `vgd_kernel.toolkit.security.confinement.Sandboxes`."""
 
     def __init__(
         self, variables: Mapping[str, str] | None = None, *, bubblewrap: bool = True

@@ -15,15 +15,15 @@ from typing import Any, get_args
 from weakref import WeakValueDictionary
 
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.runtime.batch_handler import Ticket
-from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Violation
 from vgd_kernel.services.confinement import frames
 from vgd_kernel.services.confinement.connection import Answers, FrameReader, SocketWriter, connect
 from vgd_kernel.services.confinement.layers import Layers, refusal
 from vgd_kernel.services.confinement.meter import Meter, limit_error, memory_error
 from vgd_kernel.services.confinement.zygotes import Fork, Zygote
 from vgd_kernel.system import posix
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.runtime.batch_handler import Ticket
+from vgd_kernel.toolkit.security.confinement import CodeError, Policy, SandboxError, Violation
 
 BUSY_CHECK_S, IDLE_CHECK_S = 0.05, 1.0
 

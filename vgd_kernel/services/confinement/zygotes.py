@@ -18,11 +18,11 @@ from pathlib import Path
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.frames import FORK, ORDER, REAP, REPLY
 from vgd_kernel.services.confinement.view import View, import_path
 from vgd_kernel.system import posix
 from vgd_kernel.system.process import DEVNULL, last_lines, run, spawn, wait_or_kill
+from vgd_kernel.toolkit.security.confinement import Policy
 
 ANSWER_S = 120.0
 """Longest wait for a zygote; importing pandas takes long on a small, busy machine."""

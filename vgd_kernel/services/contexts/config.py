@@ -9,8 +9,8 @@ from typing import Any, Literal
 
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, field_validator, model_validator
 
-from vgd_kernel.model.runtime.context_stores import REPLICATED
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED
+from vgd_kernel.toolkit.units.times import Seconds
 
 _NAME = re.compile(r"[A-Za-z0-9_]+\Z")
 
@@ -87,7 +87,7 @@ class ContextSettings(BaseModel):
         """Map a deployment's store names, default first, to whether each is persistent.
 
         A deployment moves between workers, so the server persists every store that is not set to
-        ``memory``. ``replicated`` adds that store (`vgd_kernel.model.runtime.context_stores`).
+        ``memory``. ``replicated`` adds that store (`vgd_kernel.toolkit.runtime.context_stores`).
         """
         names = dict.fromkeys((self.default_store or "default", *self.context_stores))
         stores = {

@@ -11,9 +11,16 @@ from collections.abc import Callable, Iterable
 from functools import reduce
 from typing import Any
 
-from vgd_kernel.model.js.kinds import ArrayValue, BigInt, ErrorValue, Lent, ObjectValue, subclass_of
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.toolkit.js.kinds import (
+    ArrayValue,
+    BigInt,
+    ErrorValue,
+    Lent,
+    ObjectValue,
+    subclass_of,
+)
+from vgd_kernel.toolkit.values.table_values import native_value
 
 Encode = Callable[[Any], bytes]
 Decode = Callable[[bytes], Any]

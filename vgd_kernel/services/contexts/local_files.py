@@ -13,13 +13,13 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import PlatformError, ThrownError
-from vgd_kernel.model.js.kinds import ObjectValue
-from vgd_kernel.model.js.values import in_order, to_json_text
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.encodings import marked_encoding
 from vgd_kernel.system.files import file_stamp, write_atomic
+from vgd_kernel.toolkit.js.kinds import ObjectValue
+from vgd_kernel.toolkit.js.values import in_order, to_json_text
+from vgd_kernel.toolkit.runtime.context_stores import ScopeId
 
 logger = logging.getLogger(__name__)
 

@@ -29,12 +29,12 @@ from vgd_kernel.engine.state.change_tracker import (
 from vgd_kernel.engine.state.context_store import CommittedStore
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.context_stores import REPLICATED
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 from vgd_kernel.services.contexts.sqlite_store import ValueFile
 from vgd_kernel.services.contexts.write_behind import LONGEST_TURN_S, describe_failure
 from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED
 
 logger = logging.getLogger(__name__)
 

@@ -6,10 +6,10 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.engine.state.change_tracker import RANKS, KeyOrder
-from vgd_kernel.model.runtime.context_stores import ScopeId
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context
 from vgd_kernel.services.contexts.write_behind import WriteBehind
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.runtime.context_stores import ScopeId
 
 logger = logging.getLogger(__name__)
 

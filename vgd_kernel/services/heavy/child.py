@@ -12,11 +12,11 @@ import threading
 from queue import SimpleQueue
 from typing import IO, Any
 
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy.pickling import Parts, pack, read_parts, unpack, write_parts
 from vgd_kernel.services.heavy.work import folder_of_work, load_work, perform
 from vgd_kernel.system import patches
 from vgd_kernel.system.signals import INTERRUPT, handle_signal
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
 
 
 def main() -> None:

@@ -23,9 +23,9 @@ from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary, WeakSet
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy import gateway
 from vgd_kernel.system import patches
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.pickling import Packed

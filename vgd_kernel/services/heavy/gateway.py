@@ -10,8 +10,8 @@ from typing import Any
 
 from vgd_kernel._moved_modules import pickled_as
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.system.patches import isolate_tls_errors
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 MARK = "gateway+"
 """The prefix that distinguishes a gateway address from a scheduler address."""

@@ -11,11 +11,11 @@ from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.node import Receive, RunIn
-from vgd_kernel.model.runtime.folders import current
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.pool import Pool
 from vgd_kernel.services.heavy.work import Work, detach_requests, restore_requests
+from vgd_kernel.toolkit.runtime.folders import current
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 Call = Callable[[Any], Awaitable[Any]]
 

@@ -24,9 +24,9 @@ import cloudpickle  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel._moved_modules import former_paths, moved, renamed
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.tables.arrow import from_arrow, knows_arrow, to_arrow
 from vgd_kernel.services.tables.columns import put_together, take_apart
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
 
 Parts = Sequence[Any]
 """Bytes, or buffers of bytes."""

@@ -14,10 +14,10 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
 from vgd_kernel.services.heavy.work import Work, perform
 from vgd_kernel.services.interrupts import interruptible
 from vgd_kernel.system import patches
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.process import WorkProcess

@@ -5,10 +5,10 @@ import sys
 from typing import Any
 
 from vgd_kernel.model.errors import NodeMemoryError
-from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.heavy.pickling import pack, pack_message, read_parts, unpack, write_parts
 from vgd_kernel.system.process import BROKEN_PIPE, PIPE, descendants, kill_all, signal_child, spawn
 from vgd_kernel.system.signals import INTERRUPT
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
 
 COMMAND = (sys.executable, "-P", "-m", "vgd_kernel.services.heavy.child")
 

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from vgd_kernel.model.net.http import HttpResponse
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder
+from vgd_kernel.toolkit.net.http import HttpResponse
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder
 
 Work = Callable[[Any], Any]
 

@@ -7,8 +7,8 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder, folder_of
 from vgd_kernel.services.heavy.work import perform
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder, folder_of
 
 if TYPE_CHECKING:
     from vgd_kernel.services.heavy.process import WorkProcess

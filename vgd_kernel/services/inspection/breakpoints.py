@@ -11,10 +11,10 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.debugging.debugger import HeldMessage, Place, compile_condition
 from vgd_kernel.model.errors import FlowError, UnknownNodeError
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.values.expressions import Language
-from vgd_kernel.model.values.preview import preview
-from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
+from vgd_kernel.toolkit.values.expressions import Language
+from vgd_kernel.toolkit.values.preview import preview
+from vgd_kernel.toolkit.values.serialize import from_jsonable
 
 MAX_SHOWN = 50
 """Held messages that a state lists; the others are counted."""

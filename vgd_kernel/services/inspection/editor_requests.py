@@ -11,18 +11,18 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from itertools import islice
 from typing import Any, Protocol
 
-from vgd_kernel.model.convert.python_script import python_script
-from vgd_kernel.model.convert.svg import draw
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.node import Node
-from vgd_kernel.model.python.libraries import need_libraries
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.toolkit.convert.python_script import python_script
+from vgd_kernel.toolkit.convert.svg import draw
+from vgd_kernel.toolkit.python.libraries import need_libraries
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.confinement_rules import check_allowed
 
 
 class SecretWriter(Protocol):

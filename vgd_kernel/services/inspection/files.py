@@ -17,9 +17,9 @@ from pathlib import Path, PurePath
 from typing import IO, Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.folders import absolute_file, folder_of
 from vgd_kernel.services.inspection.questions import Ask
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.runtime.folders import absolute_file, folder_of
 
 MAX_LISTED = 2000
 """Entries of one folder that are sent; a search finds the others."""

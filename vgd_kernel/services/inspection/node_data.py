@@ -28,14 +28,14 @@ from vgd_kernel.engine.debugging.buffers import Path, part_at
 from vgd_kernel.model.document.expand import Container
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import READ_FROM, Message
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.deferred import Deferred, computed
-from vgd_kernel.model.values.preview import picture_type, preview
-from vgd_kernel.model.values.row_numbers import Jumps, jumps_of
-from vgd_kernel.model.values.serialize import MARK, to_jsonable
 from vgd_kernel.services.inspection import value_requests
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.deferred import Deferred, computed
+from vgd_kernel.toolkit.values.preview import picture_type, preview
+from vgd_kernel.toolkit.values.row_numbers import Jumps, jumps_of
+from vgd_kernel.toolkit.values.serialize import MARK, to_jsonable
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from vgd_kernel.engine import Run
-from vgd_kernel.model.runtime.hooks import SendEvent
+from vgd_kernel.toolkit.runtime.hooks import SendEvent
 
 LABEL = "vgd-barrier"
 

@@ -14,12 +14,12 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message, clone
-from vgd_kernel.model.values.deferred import Deferred, computed
-from vgd_kernel.model.values.preview import preview
 from vgd_kernel.services.inspection.node_data import NodeData, PortData, RetainedMessage
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
 from vgd_kernel.services.inspection.retention import Retention
 from vgd_kernel.services.pins import check_value_size, write_pin
+from vgd_kernel.toolkit.values.deferred import Deferred, computed
+from vgd_kernel.toolkit.values.preview import preview
 
 LISTED = 20
 """Messages that ``peek.read`` lists in each direction, the newest."""

@@ -22,7 +22,7 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.delivery.running_node import RunningNode
 from vgd_kernel.engine.scheduling.burst_end import TAIL
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.telemetry.events import Event
+from vgd_kernel.toolkit.telemetry.events import Event
 
 logger = logging.getLogger(__name__)
 

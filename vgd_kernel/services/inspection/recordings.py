@@ -11,8 +11,8 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.debugging.recorder import Recorder
 from vgd_kernel.engine.debugging.recording import Recording
 from vgd_kernel.model.errors import FlowError, FlowSyntaxError
-from vgd_kernel.model.values.preview import preview
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
+from vgd_kernel.toolkit.values.preview import preview
 
 LIMIT = 10_000
 """Deliveries that a recording keeps, the newest."""

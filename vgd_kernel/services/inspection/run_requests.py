@@ -15,11 +15,11 @@ from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.execution.shared_state import Offer
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.telemetry.faults import Fault, failures, summarize
-from vgd_kernel.model.values.preview import preview
-from vgd_kernel.model.values.serialize import from_jsonable
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
+from vgd_kernel.toolkit.values.preview import preview
+from vgd_kernel.toolkit.values.serialize import from_jsonable
 
 FOLLOW_S = 30.0
 """A canvas asks again while it waits, so tracing ends by itself when the canvas is closed."""

@@ -18,7 +18,7 @@ from typing import Any
 
 from vgd_kernel.engine.scheduling.sizes import estimated_bytes
 from vgd_kernel.model.message import IMMUTABLE, SHARED_KEYS, Message, clone_value, copy_table
-from vgd_kernel.model.values.deferred import is_deferred
+from vgd_kernel.toolkit.values.deferred import is_deferred
 
 SAMPLE_ITEMS = 1_000
 """Rows or items that remain of a value that is too large."""

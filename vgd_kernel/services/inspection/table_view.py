@@ -17,10 +17,10 @@ from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.security.recognition import is_secret_name
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.deferred import Deferred, is_deferred
-from vgd_kernel.model.values.table_values import type_name
+from vgd_kernel.toolkit.security.recognition import is_secret_name
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.deferred import Deferred, is_deferred
+from vgd_kernel.toolkit.values.table_values import type_name
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -11,10 +11,10 @@ from typing import Any
 
 from vgd_kernel.engine.debugging.buffers import Path, ValueCache
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.preview import picture_type, preview, table_rows
-from vgd_kernel.model.values.serialize import MARK, to_jsonable
 from vgd_kernel.services.inspection.questions import Ask, ReadOnly
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.preview import picture_type, preview, table_rows
+from vgd_kernel.toolkit.values.serialize import MARK, to_jsonable
 
 MAX_TEXT_CHARS = 200_000
 """The maximum number of characters of a string in one response."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.net.http import HttpClient, HttpServer, NetworkTimes
-from vgd_kernel.model.net.mqtt import MqttConnector
 from vgd_kernel.services.network.config import NetworkSettings
+from vgd_kernel.toolkit.net.http import HttpClient, HttpServer, NetworkTimes
+from vgd_kernel.toolkit.net.mqtt import MqttConnector
 
 if TYPE_CHECKING:
     from vgd_kernel.services.network.port_holders import PortHolders

@@ -13,16 +13,6 @@ from typing import Any, Protocol
 from urllib.parse import quote
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import (
-    AsgiApp,
-    Body,
-    HttpRequest,
-    HttpResponse,
-    HttpRoute,
-    MessageSocket,
-    StreamedBody,
-)
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.bodies import (
     LIMIT_BYTES,
@@ -50,6 +40,16 @@ from vgd_kernel.services.network.routes import (
     compile_route,
 )
 from vgd_kernel.system.http import TooLargeError, read_all
+from vgd_kernel.toolkit.net.http import (
+    AsgiApp,
+    Body,
+    HttpRequest,
+    HttpResponse,
+    HttpRoute,
+    MessageSocket,
+    StreamedBody,
+)
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 logger = logging.getLogger(__name__)
 
@@ -536,7 +536,7 @@ CLOSE_LIMIT_S = 1.0
 
 
 class AsgiSocket:
-    """An accepted WebSocket over ASGI; implements `model.net.http.MessageSocket`."""
+    """An accepted WebSocket over ASGI; implements `toolkit.net.http.MessageSocket`."""
 
     def __init__(
         self,

@@ -9,9 +9,9 @@ from typing import Any
 
 from pydantic import BaseModel, ConfigDict, Field, field_validator, model_validator
 
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.services.rights.passwords import password_matches
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 _HASH = re.compile(r"\$2[abxy]?\$\d\d\$[./A-Za-z0-9]{53}|[0-9a-f]{32}")
 _CHALLENGE = (

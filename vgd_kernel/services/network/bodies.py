@@ -6,9 +6,9 @@ from itertools import pairwise
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.system.http import TooLargeError
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 LIMIT_BYTES = 5 * 1024 * 1024
 """Largest JSON or form body; Node-RED's ``apiMaxLength`` has the same default."""

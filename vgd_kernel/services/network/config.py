@@ -5,10 +5,10 @@ from typing import Annotated, Any, Literal
 
 from pydantic import AfterValidator, BaseModel, BeforeValidator, ConfigDict, Field, ValidationInfo
 
-from vgd_kernel.model.net.http import NetworkTimes
-from vgd_kernel.model.units.times import OptionalSeconds, Seconds
 from vgd_kernel.services.network.basic_auth import BasicAuth
 from vgd_kernel.services.network.cors import Cors, Texts
+from vgd_kernel.toolkit.net.http import NetworkTimes
+from vgd_kernel.toolkit.units.times import OptionalSeconds, Seconds
 
 
 def _from_folder(path: Path, info: ValidationInfo) -> Path:

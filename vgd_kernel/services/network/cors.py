@@ -9,11 +9,11 @@ from typing import Annotated, Any
 
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field
 
-from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.model.python.patterns import compile_pattern
 from vgd_kernel.services.network.layers import adding_headers
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.responses import Answer, Receive, Send, send_answer
+from vgd_kernel.toolkit.net.http import AsgiApp
+from vgd_kernel.toolkit.python.patterns import compile_pattern
 
 Header = tuple[str, str]
 

@@ -15,14 +15,14 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import quote, urljoin, urlsplit
 
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.js.system_errors import certificate_fault
-from vgd_kernel.model.net.http import HttpAnswer, HttpCall, MessageSocket, SocketCall
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.system.http import read_limited
+from vgd_kernel.toolkit.js.system_errors import certificate_fault
+from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall, MessageSocket, SocketCall
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 if TYPE_CHECKING:
     import aiohttp
@@ -118,7 +118,7 @@ def _with_cookies(
 
 
 class AiohttpClient:
-    """Implements `model.net.http.HttpClient`."""
+    """Implements `toolkit.net.http.HttpClient`."""
 
     def __init__(self, user_agent: str) -> None:
         self._user_agent = user_agent
@@ -130,7 +130,7 @@ class AiohttpClient:
 
 
 class AiohttpSession:
-    """Implements `model.net.http.HttpSession`; nothing is open before the first request."""
+    """Implements `toolkit.net.http.HttpSession`; nothing is open before the first request."""
 
     def __init__(self, user_agent: str = "", guard: Guard = NO_GUARD) -> None:
         self._guard = guard
@@ -242,7 +242,7 @@ class AiohttpSession:
 
 
 class ClientSocket:
-    """Implements `model.net.http.MessageSocket` for a WebSocket that we opened."""
+    """Implements `toolkit.net.http.MessageSocket` for a WebSocket that we opened."""
 
     def __init__(
         self, client: aiohttp.ClientSession, opened: aiohttp.ClientWebSocketResponse

@@ -27,11 +27,11 @@ from uvicorn.protocols.http.httptools_impl import (
     RequestResponseCycle,
 )
 
-from vgd_kernel.model.net.http import Body, HttpResponse, StreamedBody
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.layers import TRANSPORT
 from vgd_kernel.services.network.requests import without_jupyter_cookies
 from vgd_kernel.services.network.responses import Answer, date_header, send_answer
+from vgd_kernel.toolkit.net.http import Body, HttpResponse, StreamedBody
 
 logger = logging.getLogger(__name__)
 

@@ -15,7 +15,6 @@ from functools import partial
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.asgi import Mount, Routes
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.config import NetworkSettings
@@ -24,6 +23,7 @@ from vgd_kernel.services.network.port_holders import Holder, PortHolders, Role
 from vgd_kernel.services.network.static_files import static_layers
 from vgd_kernel.system.http import LOOPBACK, origin_of
 from vgd_kernel.system.sockets import allow_rebinding
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
 
 logger = logging.getLogger(__name__)
 
@@ -87,7 +87,7 @@ def tls_of(settings: NetworkSettings) -> ssl.SSLContext | None:
 
 
 class FlowHttpServer:
-    """Implements `model.net.http.HttpServer`. Call all methods on one event loop.
+    """Implements `toolkit.net.http.HttpServer`. Call all methods on one event loop.
 
     Methods that add a route return a function that removes it.
 

@@ -6,9 +6,9 @@ import posixpath
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from typing import Any
 
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 Layer = Callable[[Any, Receive, Send, AsgiApp], Awaitable[None]]
 """An ASGI application that also receives the next application in the chain."""

@@ -10,8 +10,14 @@ from collections.abc import Callable
 from functools import partial
 
 from vgd_kernel.model.errors import PeerError, RequestError
-from vgd_kernel.model.net.http import MessageSocket, SocketCall
-from vgd_kernel.model.net.mqtt import (
+from vgd_kernel.services.network import mqtt_packets as packets
+from vgd_kernel.services.network.http_client import AiohttpSession
+from vgd_kernel.services.network.mqtt_limits import BrokerLimits
+from vgd_kernel.services.network.mqtt_link import Link
+from vgd_kernel.services.network.mqtt_outbox import WAITING_LIMIT
+from vgd_kernel.services.network.mqtt_session import Session
+from vgd_kernel.toolkit.net.http import MessageSocket, SocketCall
+from vgd_kernel.toolkit.net.mqtt import (
     Done,
     Handle,
     MqttListener,
@@ -19,12 +25,6 @@ from vgd_kernel.model.net.mqtt import (
     MqttOptions,
     MqttSubscription,
 )
-from vgd_kernel.services.network import mqtt_packets as packets
-from vgd_kernel.services.network.http_client import AiohttpSession
-from vgd_kernel.services.network.mqtt_limits import BrokerLimits
-from vgd_kernel.services.network.mqtt_link import Link
-from vgd_kernel.services.network.mqtt_outbox import WAITING_LIMIT
-from vgd_kernel.services.network.mqtt_session import Session
 
 logger = logging.getLogger(__name__)
 
@@ -36,14 +36,14 @@ CLOSE_LIMIT_S = 0.5
 
 
 class OwnMqttConnector:
-    """Implements `model.net.mqtt.MqttConnector`."""
+    """Implements `toolkit.net.mqtt.MqttConnector`."""
 
     def __init__(self, handle: Handle | None = None) -> None:
         """``handle`` defers acknowledgements until a message has been handled."""
         self._handle = handle
 
     def acknowledging(self, handle: Handle) -> OwnMqttConnector:
-        """See `model.net.mqtt.MqttConnector`."""
+        """See `toolkit.net.mqtt.MqttConnector`."""
         return OwnMqttConnector(handle)
 
     def connect(self, options: MqttOptions, listener: MqttListener) -> ReconnectingClient:
@@ -71,12 +71,12 @@ class _InOrder:
 
 
 class ReconnectingClient:
-    """Implements `model.net.mqtt.MqttClient`."""
+    """Implements `toolkit.net.mqtt.MqttClient`."""
 
     def __init__(
         self, options: MqttOptions, listener: MqttListener, handle: Handle | None = None
     ) -> None:
-        """Begin to connect; see `model.net.mqtt.MqttConnector.acknowledging` for ``handle``."""
+        """Begin to connect; see `toolkit.net.mqtt.MqttConnector.acknowledging` for ``handle``."""
         self._options = options
         self._handle = handle
         self._acknowledgements = _InOrder()

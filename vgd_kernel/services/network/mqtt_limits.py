@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from typing import Any
 
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttSubscription
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttSubscription
 
 MAX_ID = 65535
 """The number of packet IDs, and so of messages in flight (2.2.1)."""

@@ -17,7 +17,6 @@ from dataclasses import dataclass
 from typing import Literal
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.mqtt import Done, MqttMessage
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import (
     MAX_ID,
@@ -27,6 +26,7 @@ from vgd_kernel.services.network.mqtt_limits import (
     BrokerLimits,
 )
 from vgd_kernel.services.network.mqtt_limits import reason as reason_of
+from vgd_kernel.toolkit.net.mqtt import Done, MqttMessage
 
 WAITING_LIMIT = 1000
 """Queue length at which publishing fails while disconnected, or pauses while connected."""

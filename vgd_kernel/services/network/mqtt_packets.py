@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import Any, Literal
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
-from vgd_kernel.model.values.well_formed import to_utf8
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
+from vgd_kernel.toolkit.values.well_formed import to_utf8
 
 CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP = 2, 3, 4, 5, 6, 7
 SUBACK, UNSUBACK, PINGRESP, DISCONNECT = 9, 11, 13, 14

@@ -8,11 +8,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from vgd_kernel.model.errors import PeerError
-from vgd_kernel.model.net.mqtt import Done, MqttMessage, MqttSubscription
 from vgd_kernel.services.network import mqtt_packets as packets
 from vgd_kernel.services.network.mqtt_limits import MAX_ID, REFUSED, BrokerLimits, allowed, reason
 from vgd_kernel.services.network.mqtt_outbox import Outbox
 from vgd_kernel.services.network.mqtt_packets import Packet
+from vgd_kernel.toolkit.net.mqtt import Done, MqttMessage, MqttSubscription
 
 
 @dataclass(frozen=True, slots=True)

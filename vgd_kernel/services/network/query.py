@@ -7,8 +7,8 @@ import re
 from functools import reduce
 from typing import Any
 
-from vgd_kernel.model.js.text import decode_component
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.text import decode_component
 
 _DEPTH, _FORM_DEPTH = 5, 32
 _LIST_LIMIT, _FORM_LIST_LIMIT = 1000, 100

@@ -6,8 +6,8 @@ from typing import Any
 from urllib.parse import unquote
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.services.network.query import parse_query
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 BODY_METHODS = frozenset({"post", "put", "patch", "delete"})
 """Methods of http in nodes whose body is read."""

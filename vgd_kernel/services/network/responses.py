@@ -6,7 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Sequence
 from typing import Any
 
-from vgd_kernel.model.net.http import Body, StreamedBody
+from vgd_kernel.toolkit.net.http import Body, StreamedBody
 
 Send = Callable[[dict[str, Any]], Awaitable[None]]
 Receive = Callable[[], Awaitable[dict[str, Any]]]

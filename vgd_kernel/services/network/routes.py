@@ -9,8 +9,8 @@ import re
 from collections.abc import Callable, Iterable
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.js.text import decode_component
-from vgd_kernel.model.python.patterns import compile_pattern
+from vgd_kernel.toolkit.js.text import decode_component
+from vgd_kernel.toolkit.python.patterns import compile_pattern
 
 Match = Callable[[str], dict[str, str] | None]
 """Give the parameters of a path that matches, else None."""

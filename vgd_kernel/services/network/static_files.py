@@ -9,7 +9,6 @@ from email.utils import formatdate, parsedate_to_datetime
 from pathlib import Path
 from typing import Any, BinaryIO
 
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.basic_auth import BasicAuth, Password
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer, adding_headers, as_prefix, only_below
@@ -23,6 +22,7 @@ from vgd_kernel.services.network.responses import (
 )
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.system.paths import is_plain_name
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 _CHUNK_BYTES = 2**18
 _RANGE = re.compile(r"bytes=(?!-$)(\d{0,18})-(\d{0,18})")

@@ -17,11 +17,11 @@ import logging
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping
 from typing import Any
 
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.rpc import framed, read_framed
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 logger = logging.getLogger(__name__)
 

@@ -16,7 +16,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.port_holders import Holder
 from vgd_kernel.services.network.responses import Receive, Send
@@ -35,6 +34,7 @@ from vgd_kernel.services.network.tunnel import (
 )
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 START_S = 10.0
 """For this long, requests without a route wait for the first report of the gateway."""

@@ -21,7 +21,8 @@ from weakref import WeakKeyDictionary
 import msgpack
 
 from vgd_kernel.model.errors import ThrownError
-from vgd_kernel.model.js.kinds import (
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.kinds import (
     ArrayValue,
     BigInt,
     ErrorValue,
@@ -31,10 +32,9 @@ from vgd_kernel.model.js.kinds import (
     SymbolValue,
     subclass_of,
 )
-from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpRequest
-from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.net.http import HttpRequest
+from vgd_kernel.toolkit.values.table_values import native_value
 
 MAX_DEPTH = 200
 """Levels of nesting; Python's stack has room for this walk, Node.js's for many more."""

@@ -16,10 +16,10 @@ from typing import Any
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.literal_secrets import UNCHANGED, references_in, replace_references
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets.intake import VALUE, Intake, marked, unmarked
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.literal_secrets import UNCHANGED, references_in, replace_references
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 KEPT = UNCHANGED
 

@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import read_secret
+from vgd_kernel.toolkit.security.confinement import listed
 
 if TYPE_CHECKING:
     from vgd_kernel.services.secrets.vault_api import VaultApi

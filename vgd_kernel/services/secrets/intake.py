@@ -4,7 +4,7 @@ It also assigns their keys in the store, and reads and removes the markers left 
 
 Credentials and ``cred`` variables leave a *mark*, which forms understand: ``vgd.secrets`` has their
 names, and ``vgd.secretsOf`` their *place* (key) in the store. A secret inside another field leaves
-a reference (`vgd_kernel.model.security.literal_secrets`).
+a reference (`vgd_kernel.toolkit.security.literal_secrets`).
 
 A place is never overwritten here. The same values in the same scope reuse their place, and other
 values get a new one, so each revision keeps its own password. Place names are random, so they
@@ -22,14 +22,14 @@ from typing import Any
 
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.literal_secrets import (
+from vgd_kernel.toolkit.security.literal_secrets import (
     is_literal,
     reference_to,
     references_in,
     replace_literals,
     replace_references,
 )
-from vgd_kernel.model.security.secret_stripping import secrets_of
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 VALUE = "value"
 """Name of the one secret in a place that a reference names."""

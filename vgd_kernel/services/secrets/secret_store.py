@@ -25,15 +25,6 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError, Problem
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import Registry, entry_name
-from vgd_kernel.model.security.literal_secrets import (
-    SHORTEST,
-    reference_to,
-    references_in,
-    replace_references,
-    with_values,
-)
-from vgd_kernel.model.security.redaction import MAX_SECRETS, conceal, conceal_in_logs
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.secrets.cipher import decrypt, encrypt
 from vgd_kernel.services.secrets.credentials import CredentialSet
@@ -50,6 +41,15 @@ from vgd_kernel.services.secrets.intake import (
     unmarked,
 )
 from vgd_kernel.system.files import locked, write_private
+from vgd_kernel.toolkit.security.literal_secrets import (
+    SHORTEST,
+    reference_to,
+    references_in,
+    replace_references,
+    with_values,
+)
+from vgd_kernel.toolkit.security.redaction import MAX_SECRETS, conceal, conceal_in_logs
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 _FILE = "secrets.json"
 _KEY = "secrets.key"

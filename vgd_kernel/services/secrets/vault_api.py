@@ -25,12 +25,12 @@ from urllib.parse import quote, unquote
 import httpx
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.files import MAX_BYTES, read_secret
 from vgd_kernel.system.http import limited
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.security.confinement import listed
 
 _OF_VAULT_ITSELF = frozenset({"auth", "sys", "identity", "cubbyhole"})
 """``auth/token/lookup-self`` would hand out our own token."""

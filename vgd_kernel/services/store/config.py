@@ -4,7 +4,7 @@ from pathlib import Path
 
 from pydantic import BaseModel, ConfigDict, Field
 
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.units.times import Seconds
 
 
 class StoreSettings(BaseModel):

@@ -7,7 +7,7 @@ have it. If they do, most columns are sent as an Arrow IPC stream (`arrow`).
 from collections.abc import Callable
 from typing import Any
 
-from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.toolkit.units.times import zone_name
 
 
 def column_apart(series: Any) -> list[Any]:

@@ -6,7 +6,7 @@ from typing import Any, Literal
 
 from pydantic import BaseModel, ConfigDict, Field, SecretStr, field_validator
 
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.units.times import Seconds
 
 _RECEIVER = re.compile(
     r"(slack:|notify:)?https?://[\w.:@%\[\]-]+([/?]\S*)?|(?!https?:)[a-z0-9]+://\S+"

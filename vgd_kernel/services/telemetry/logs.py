@@ -10,7 +10,7 @@ import threading
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.security.redaction import redact
+from vgd_kernel.toolkit.security.redaction import redact
 
 LEVELS = {
     "debug": logging.DEBUG,

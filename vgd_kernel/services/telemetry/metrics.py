@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from functools import cache
 
 from vgd_kernel.feature import parts
-from vgd_kernel.model.telemetry.metric import Metric
+from vgd_kernel.toolkit.telemetry.metric import Metric
 
 LATENCY_BOUNDS_S = (
     0.00001, 0.0001, 0.0005, 0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0, 60.0,

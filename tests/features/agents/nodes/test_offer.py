@@ -20,7 +20,7 @@ from waiting import wait_until
 
 from vgd_kernel import Flow
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 KEY = "a key for these tests"
 TRACE = "4bf92f3577b34da6a3ce929d0e0e4736"

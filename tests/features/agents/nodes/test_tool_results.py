@@ -18,8 +18,8 @@ from vgd_kernel.features.agents.offering.responses import answer_of
 from vgd_kernel.features.ai.nodes._results import ResultReader
 from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.model.errors import CallError, FlowError
-from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 from vgd_kernel.notebook.dependencies import Literals, NoLiteralError
+from vgd_kernel.toolkit.llm.tools import NO_RESULT, TRUNCATED, ToolResult
 
 pytestmark = pytest.mark.exhaustive
 

@@ -10,7 +10,7 @@ import pytest
 from model_flows import ModelFlow, pieces_up_to
 from model_server import Refuse, Say
 
-from vgd_kernel.model.llm import sessions as _sessions
+from vgd_kernel.toolkit.llm import sessions as _sessions
 
 PNG = b"\x89PNG\r\n\x1a\n" + bytes(range(200, 220))
 OVERFLOW = Refuse(400, "request (5000 tokens) exceeds the available context size (2048 tokens)")

@@ -19,8 +19,8 @@ from vgd_kernel.features.ai.models.client import Client
 from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.telemetry.events import StatusChanged
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import StatusChanged
 
 KEY = {"credentials": {"key": "sesame-1234"}}
 

@@ -5,8 +5,8 @@ import pytest
 from vgd_kernel import Flow
 from vgd_kernel.features.deployments.control.catalog import check_placement
 from vgd_kernel.features.deployments.partitions import cut, replica_warnings
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 def chat(**placements):

@@ -13,9 +13,9 @@ from model_server import Call, ModelServer
 from vgd_kernel import Flow
 from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.features.deployments.partitions import cut
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import CallError, FlowError
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 class Drawing(Flow):

@@ -17,7 +17,7 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.features.ai.nodes.chat_model import ChatModel
 from vgd_kernel.model import installed
-from vgd_kernel.model.security.confinement import Policy
+from vgd_kernel.toolkit.security.confinement import Policy
 
 pytestmark = pytest.mark.integration
 

@@ -8,9 +8,9 @@ import pytest
 from vgd_kernel import app
 from vgd_kernel.features.ai.nodes import _chat_store
 from vgd_kernel.features.ai.nodes._chat_page import VISITOR_PER_MINUTE
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.toolkit.net.http import HttpServer
 
 ADA, BOB = "a" * 32, "b" * 32
 

@@ -11,9 +11,9 @@ from patience import PATIENCE_S
 from vgd_kernel import app
 from vgd_kernel.features.ai.nodes._completions import CompletionRequest
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.toolkit.net.http import HttpServer
 
 pytestmark = pytest.mark.exhaustive
 

@@ -27,9 +27,7 @@ from vgd_kernel.features.deployments.worker import hosted_http
 from vgd_kernel.features.deployments.worker.worker import host_flows
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.services import JavaScriptFactory
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.services.javascript import MiniRacerFactory
@@ -39,6 +37,8 @@ from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.services.network.webhook_forwarding import Front
 from vgd_kernel.services.store import Store
 from vgd_kernel.testing.nodered.fixtures import make_certificate
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.net.http import HttpServer
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 

@@ -12,8 +12,8 @@ from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts import behavior
 from vgd_kernel.features.deployments.rollouts import service as rollouts
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.replicas import CopyTable
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.services.telemetry.snapshot import Sample
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 

@@ -7,7 +7,7 @@ from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.rollouts.split_plan import STATE_STAYS, plan_split
 from vgd_kernel.features.deployments.store.deployments import Revision
 from vgd_kernel.model import installed
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 BROKER = {
     "id": "b",

@@ -8,9 +8,9 @@ from tornado.websocket import websocket_connect
 from waiting import until_value
 
 from vgd_kernel.features.deployments.routes import page_proxy
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
+from vgd_kernel.toolkit.net.http import HttpServer
 
 
 def route(id, url, body, **response):

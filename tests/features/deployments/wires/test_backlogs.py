@@ -11,7 +11,7 @@ import pytest
 from waiting import until
 
 from vgd_kernel.features.deployments.wires import Bounds, backlogs
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

@@ -14,9 +14,9 @@ from waiting import until
 from vgd_kernel.features.deployments.wires import TO_ALL, Peer, link, receiver, sockets
 from vgd_kernel.features.deployments.wires.frames import channel_to
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services import message_serialization
 from vgd_kernel.services.message_serialization import size
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, StreamedBody
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

@@ -15,13 +15,13 @@ from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.deployments.wires import Bounds, RunWires
 from vgd_kernel.model import FlowDocument, Node, NodeSpec, installed
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services import typed_json
 from vgd_kernel.services.dead_letters import completed, dead_letter
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.testing.nodered.fixtures import Broker
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.integration]
 

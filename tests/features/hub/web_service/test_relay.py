@@ -24,12 +24,12 @@ from vgd_kernel.features.jobs.mail import Attachment, Mail
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.topics import Topics, broker_options
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
 from vgd_kernel.model.rights import ROLES
 from vgd_kernel.services.network.mqtt_client import OwnMqttConnector
 from vgd_kernel.services.secrets import ExternalSecrets
 from vgd_kernel.settings import read_settings
 from vgd_kernel.testing.nodered.fixtures import Broker
+from vgd_kernel.toolkit.net.mqtt import MqttMessage, MqttOptions, MqttSubscription
 
 pytestmark = pytest.mark.asyncio
 

@@ -32,11 +32,11 @@ from vgd_kernel.features.hub.web_service.sharing import ShareManager, ShareStore
 from vgd_kernel.features.jobs.model import JobRun
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.store.runs import RunTable
-from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.notebook import server as notebook_server
 from vgd_kernel.services.rights import RightsSettings
 from vgd_kernel.services.secrets.external import ExternalSecrets
 from vgd_kernel.services.server_discovery import ServerPlace
+from vgd_kernel.toolkit.security.literal_secrets import references_in
 
 ACCESS = "access:services!service=vgd"
 PEOPLE = {

@@ -1,8 +1,8 @@
 """A run's status shows the first warnings of a table step, and says when there are more."""
 
 from vgd_kernel.features.jobs.cli.flow_process import _Watcher
-from vgd_kernel.model.runtime.append_log import WARNINGS
-from vgd_kernel.model.telemetry.events import LogRecord
+from vgd_kernel.toolkit.runtime.append_log import WARNINGS
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 
 def test_a_status_says_that_the_log_has_more_warnings(tmp_path):

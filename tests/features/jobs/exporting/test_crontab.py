@@ -8,7 +8,7 @@ import pytest
 
 from vgd_kernel.features.jobs.exporting import ExportError
 from vgd_kernel.features.jobs.exporting.plans import interval_cron, portable_cron
-from vgd_kernel.model.units.cron import read_cron
+from vgd_kernel.toolkit.units.cron import read_cron
 
 
 @pytest.mark.parametrize(

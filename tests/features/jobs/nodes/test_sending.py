@@ -34,10 +34,10 @@ from vgd_kernel.features.jobs.running.folder import APPENDS, warning_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.validation import stored_notify
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.runtime.append_log import AppendLog, store
-from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, store
+from vgd_kernel.toolkit.security.confinement import FOLDER, Policy
 
 pytestmark = [pytest.mark.asyncio, pytest.mark.exhaustive]
 

@@ -12,9 +12,9 @@ from vgd_kernel.features.jobs.running import Outcome, cache
 from vgd_kernel.features.jobs.running.notebooks import Notebooks
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import read_results
-from vgd_kernel.model.security.guard import NO_GUARD
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import StepRun
+from vgd_kernel.toolkit.security.guard import NO_GUARD
+from vgd_kernel.toolkit.security.redaction import conceal
 
 
 class FakeRunner:

@@ -14,7 +14,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     type_warnings,
 )
 from vgd_kernel.features.jobs.running.targets import read_parameters, typed_values, undeclared
-from vgd_kernel.model.values.typed_inputs import constant_input
+from vgd_kernel.toolkit.values.typed_inputs import constant_input
 
 SOURCE = """
 city = "Oslo"

@@ -2,7 +2,7 @@
 
 import pytest
 
-from vgd_kernel.model.telemetry.events import DebugMessage
+from vgd_kernel.toolkit.telemetry.events import DebugMessage
 
 pytestmark = pytest.mark.asyncio
 

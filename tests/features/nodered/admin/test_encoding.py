@@ -7,8 +7,8 @@ import math
 import pytest
 
 from vgd_kernel.features.nodered.admin.encoding import encode
-from vgd_kernel.model.js.kinds import ErrorValue
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.kinds import ErrorValue
 
 
 @pytest.mark.parametrize(

@@ -14,8 +14,8 @@ from vgd_kernel.features.nodered.runtime.credential_store import CredentialsErro
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.telemetry.events import Event, StatusChanged
 from vgd_kernel.services.secrets.cipher import encrypt
+from vgd_kernel.toolkit.telemetry.events import Event, StatusChanged
 
 pytestmark = pytest.mark.asyncio
 

@@ -35,8 +35,8 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
     note_unscaled,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.append_log import store
 from vgd_kernel.services.run_record import APPENDS_VARIABLE
+from vgd_kernel.toolkit.runtime.append_log import store
 
 pytestmark = pytest.mark.integration
 

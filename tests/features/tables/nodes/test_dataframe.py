@@ -10,8 +10,8 @@ import pytest
 from vgd_kernel.features.tables.nodes import _frames
 from vgd_kernel.features.tables.nodes._frames import rows_of, to_frame
 from vgd_kernel.model.errors import NodeConfigError
-from vgd_kernel.model.values.table_values import native_rows
 from vgd_kernel.testing import NodeOutcome
+from vgd_kernel.toolkit.values.table_values import native_rows
 
 Play = Callable[..., NodeOutcome]
 

@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan import lowering
-from vgd_kernel.model.convert.python_script import python_script
+from vgd_kernel.toolkit.convert.python_script import python_script
 
 LONG, BIG = "1.000000000000000001", 2**53 + 1
 TABLE = from_arrow(

@@ -18,9 +18,9 @@ from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
 from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model.convert.python_script import python_script
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.table_values import native_cell
+from vgd_kernel.toolkit.convert.python_script import python_script
+from vgd_kernel.toolkit.values.table_values import native_cell
 
 TABLE = pd.DataFrame(
     {

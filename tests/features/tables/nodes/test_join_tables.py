@@ -7,7 +7,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.tables.nodes.join_tables import MAX_WAITING, JoinTables, Pairing
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model.errors import QueueFullError
-from vgd_kernel.model.values.table_values import native_cell
+from vgd_kernel.toolkit.values.table_values import native_cell
 
 ORDERS = pd.DataFrame({"shop": ["a", "b", None, "a"], "n": [1, 2, 3, 4]})
 SHOPS = pd.DataFrame({"code": ["a", "c", None], "n": [10, 30, 40]})

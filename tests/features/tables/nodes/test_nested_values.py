@@ -18,7 +18,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, 
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.table_values import type_name
+from vgd_kernel.toolkit.values.table_values import type_name
 
 pytestmark = [pytest.mark.integration, pytest.mark.usefixtures("in_empty_folder")]
 

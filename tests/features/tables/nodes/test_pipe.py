@@ -14,9 +14,9 @@ from vgd_kernel import Flow
 from vgd_kernel.features.jobs.run_history.graph import Graph
 from vgd_kernel.model import Node, NodeSpec
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.environment import python_sources
-from vgd_kernel.model.python.table_functions import takes_table
 from vgd_kernel.model.registry import installed
+from vgd_kernel.toolkit.python.environment import python_sources
+from vgd_kernel.toolkit.python.table_functions import takes_table
 
 pytestmark = pytest.mark.usefixtures("in_empty_folder")
 

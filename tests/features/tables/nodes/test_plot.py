@@ -7,8 +7,8 @@ import pytest
 from plotly import graph_objects
 
 from vgd_kernel.features.tables.nodes.plot import MIME
-from vgd_kernel.model.telemetry.events import Displayed
 from vgd_kernel.testing import NodeOutcome
+from vgd_kernel.toolkit.telemetry.events import Displayed
 
 Play = Callable[..., NodeOutcome]
 

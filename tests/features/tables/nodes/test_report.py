@@ -17,8 +17,8 @@ from vgd_kernel.features.tables import pdf
 from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 LONG_WAIT_S = 86_400
 EVIL = "</script><img src=x onerror=alert(1)>"

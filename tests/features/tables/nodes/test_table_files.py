@@ -29,9 +29,9 @@ from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.confinement import Policy, SandboxError
-from vgd_kernel.model.security.confinement_rules import check_allowed
 from vgd_kernel.testing.clock import VirtualClock
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
+from vgd_kernel.toolkit.security.confinement_rules import check_allowed
 
 CSV = b"Prices\nitem;price\ntea;1,5\njam;#REF!\nfig;2\n"
 FORMULAS = pd.DataFrame({"=name": ["=1+1", "@x", "'-2", "plain"], "n": [-1, 2, 3, 4]})

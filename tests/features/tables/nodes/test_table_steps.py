@@ -10,8 +10,8 @@ from vgd_kernel.features.tables.nodes._table import no_column
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.table_values import native_cell
 from vgd_kernel.testing import run_node
+from vgd_kernel.toolkit.values.table_values import native_cell
 
 DAYS = ["2024-01-31 09:00", "2024-01-31 23:00", "2024-02-01 00:00", None, "2024-04-07 12:00"]
 SALES = pd.DataFrame(

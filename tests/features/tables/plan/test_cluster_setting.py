@@ -12,12 +12,12 @@ from vgd_kernel.features.tables.nodes._planning import Planner
 from vgd_kernel.features.tables.plan.planner import LazyPlanner
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.security.confinement import FOLDER, Policy
 from vgd_kernel.model.services import HeavyWork
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.services.heavy.pool import Pool
+from vgd_kernel.toolkit.security.confinement import FOLDER, Policy
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 pytestmark = pytest.mark.asyncio
 

@@ -44,9 +44,9 @@ from vgd_kernel.features.agents.calls import (
     Target,
     too_large,
 )
-from vgd_kernel.model.llm.tools import NO_RESULT, shortened
-from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.toolkit.llm.tools import NO_RESULT, shortened
+from vgd_kernel.toolkit.security.guard import guard_of
 
 CARD_PATH = ".well-known/agent-card.json"
 BINDINGS = ["JSONRPC", "HTTP+JSON"]

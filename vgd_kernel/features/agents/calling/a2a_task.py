@@ -7,7 +7,7 @@ from typing import Any
 from a2a.types import Artifact, Message, Part, Role, StreamResponse, Task, TaskState, TaskStatus
 from google.protobuf.json_format import MessageToDict
 
-from vgd_kernel.model.llm.tools import NOTE, File
+from vgd_kernel.toolkit.llm.tools import NOTE, File
 
 _AT_WORK = ("unspecified", "submitted", "working")
 

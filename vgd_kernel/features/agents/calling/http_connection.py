@@ -7,7 +7,7 @@ from vgd_kernel.features.agents.calling.payloads import decode, encode
 from vgd_kernel.features.agents.calls import Call, ConnectionContext, Reply, Target, too_large
 from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.net.http import HttpCall, HttpSession, http_session
+from vgd_kernel.toolkit.net.http import HttpCall, HttpSession, http_session
 
 _WITHOUT_BODY = ("GET", "HEAD", "OPTIONS", "DELETE")
 _IDEMPOTENT = (*_WITHOUT_BODY, "PUT")

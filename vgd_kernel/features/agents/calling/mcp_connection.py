@@ -38,9 +38,9 @@ from vgd_kernel.features.agents.calls import (
     too_large,
 )
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.llm.schemas import Validator
-from vgd_kernel.model.llm.tools import NOTE, File, shortened
 from vgd_kernel.system.json_schema import import_jsonschema
+from vgd_kernel.toolkit.llm.schemas import Validator
+from vgd_kernel.toolkit.llm.tools import NOTE, File, shortened
 
 FRESH_S = 60.0
 """How long the tool list is cached; not every server reports changes."""

@@ -30,9 +30,9 @@ from vgd_kernel.features.agents.calling.mcp_process import ServerProcess
 from vgd_kernel.features.agents.calling.sdk_http import Exchange, SiteAuth, exchange, open_client
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.routing.link import RouterLink
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.security.guard import guard_of
 
 MAX_PAGES = 10_000
 """Limit for one listing, in case a server paginates forever."""

@@ -22,7 +22,8 @@ from vgd_kernel.features.agents.calls import (
     Target,
     too_large,
 )
-from vgd_kernel.model.net.mqtt import (
+from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.toolkit.net.mqtt import (
     MqttClient,
     MqttConnector,
     MqttMessage,
@@ -30,8 +31,7 @@ from vgd_kernel.model.net.mqtt import (
     MqttSubscription,
     Version,
 )
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 _FLAG = {"": True, "true": True, "1": True, "false": False, "0": False}
 _QUERY: Mapping[str, Mapping[str, Any]] = {
@@ -44,7 +44,7 @@ _QUERY: Mapping[str, Mapping[str, Any]] = {
 class _Session:
     """One connection to a broker. It does not reconnect, because the router retries.
 
-    Implements `vgd_kernel.model.net.mqtt.MqttListener`.
+    Implements `vgd_kernel.toolkit.net.mqtt.MqttListener`.
     """
 
     def __init__(self, connector: MqttConnector, options: MqttOptions) -> None:

@@ -10,8 +10,8 @@ import msgspec
 
 from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.values.table_values import native_value, spelled_number
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.values.table_values import native_value, spelled_number
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 JSON = "application/json"
 

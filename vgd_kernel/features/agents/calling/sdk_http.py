@@ -20,9 +20,9 @@ import httpx2
 
 from vgd_kernel.features.agents.calls import CallFailedError, ConnectionContext, Target, too_large
 from vgd_kernel.features.agents.routing.retries import network_failure, status_failure
-from vgd_kernel.model.net.tls import relax_x509_checks
-from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
+from vgd_kernel.toolkit.security.confinement import SandboxError
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 _EVENT_END = re.compile(rb"\n\r?\n|\r\r")
 

@@ -16,8 +16,10 @@ from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.js.mustache import compile_template, tokenize
-from vgd_kernel.model.llm.tools import (
+from vgd_kernel.model.node import FindService, config_field
+from vgd_kernel.model.services import ConfigNodes
+from vgd_kernel.toolkit.js.mustache import compile_template, tokenize
+from vgd_kernel.toolkit.llm.tools import (
     ArgumentError,
     Effect,
     Tool,
@@ -27,8 +29,6 @@ from vgd_kernel.model.llm.tools import (
     tool_name,
     without_parameters,
 )
-from vgd_kernel.model.node import FindService, config_field
-from vgd_kernel.model.services import ConfigNodes
 
 MODULES, EXTRA = ("mcp",), "agents"
 
@@ -66,7 +66,8 @@ async def list_for_form(server: str, what: str, service: FindService) -> list[di
 
 
 class ServerTools:
-    """The object that an ``mcp server`` shares; implements `vgd_kernel.model.llm.tools.Toolbox`."""
+    """The object that an ``mcp server`` shares; implements
+    `vgd_kernel.toolkit.llm.tools.Toolbox`."""
 
     def __init__(self, ctx: Context, link: Link, *, prefix: str, trusts_hints: bool) -> None:
         self.link = link

@@ -15,8 +15,8 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked, has_environment
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.node import config_field
-from vgd_kernel.model.runtime.circuits import BreakerPolicy
-from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.runtime.circuits import BreakerPolicy
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 LOGINS = {
     "none": "None",

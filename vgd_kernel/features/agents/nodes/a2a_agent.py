@@ -22,11 +22,11 @@ from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.llm.tools import Tool, ToolResult, reset_of, shortened, tool_name
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.security.guard import Reach
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.llm.tools import Tool, ToolResult, reset_of, shortened, tool_name
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.security.guard import Reach
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 MAX_WAITING = 1_000
 """Limit of tasks that wait for a model's answer; the oldest is forgotten."""
@@ -118,7 +118,7 @@ _SCHEMA = {
 
 
 class RemoteAgent:
-    """The object that an ``a2a agent`` shares; implements `vgd_kernel.model.llm.tools.Toolbox`.
+    """The object that an ``a2a agent`` shares; implements `vgd_kernel.toolkit.llm.tools.Toolbox`.
 
     Attributes:
         look_every_s: The maximum polling interval for a task.

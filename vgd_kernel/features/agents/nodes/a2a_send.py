@@ -21,12 +21,12 @@ from vgd_kernel.features.agents.nodes._target_config import shared_by
 from vgd_kernel.features.agents.nodes.a2a_agent import RemoteAgent
 from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.llm.streaming import TEXT, Pieces
 from vgd_kernel.model.message import clone_value
 from vgd_kernel.model.node import config_field
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.llm.streaming import TEXT, Pieces
 
 MAX_TASKS = 10_000
 """Limit of open tasks per node; further messages wait, which slows the flow's sources."""

@@ -11,9 +11,9 @@ from vgd_kernel.features.agents.offers import REQUESTS
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.fields import Item, checked, field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.system.json_schema import parse_schema
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.llm.questions import Question
 
 
 class Need(Item):

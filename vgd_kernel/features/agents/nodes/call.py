@@ -22,7 +22,7 @@ from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import config_field
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_SERVICES = 256
 """Limit of services that one node connects to, since messages can name any number."""

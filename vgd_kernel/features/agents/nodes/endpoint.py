@@ -9,7 +9,7 @@ from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.guard import Reach
 
 
 class Endpoint(TargetConfig):

@@ -24,9 +24,9 @@ from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.python.code_analysis import command_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER, current, folder_of
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.python.code_analysis import command_paths
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, current, folder_of
+from vgd_kernel.toolkit.security.guard import Reach
 
 _WORD = re.compile(r"""(?:"[^"]*"|'[^']*'|[^\s"'])+""")
 _QUOTED = re.compile(r""""([^"]*)"|'([^']*)'""")

@@ -16,8 +16,8 @@ from vgd_kernel.model import Context, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.catalog.labels import Label
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.tools import Tool
 from vgd_kernel.model.node import FindService, hidden_field
+from vgd_kernel.toolkit.llm.tools import Tool
 
 
 class McpTool(CallingNode):

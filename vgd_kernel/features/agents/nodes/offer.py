@@ -12,7 +12,7 @@ from vgd_kernel.features.agents.offers import PROTOCOLS, Offers, OfferSettings
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 _OFFERED = ["tool", "offered resource", "offered prompt", "mcp server", "mcp tool", "a2a agent"]
 

@@ -8,8 +8,8 @@ from vgd_kernel.features.agents.nodes._calling import COLOR
 from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model import Context, Node, NodeSpec, text_field
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
-from vgd_kernel.model.llm.tools import tool_name
+from vgd_kernel.toolkit.llm.schemas import Property, check_rows, object_schema, rows_form
+from vgd_kernel.toolkit.llm.tools import tool_name
 
 
 class OfferedPrompt(Node):

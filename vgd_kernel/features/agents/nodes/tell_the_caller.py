@@ -11,7 +11,7 @@ from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.mustache import compile_template
+from vgd_kernel.toolkit.js.mustache import compile_template
 
 
 class TellTheCaller(Node):

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.libraries import import_failure
 from vgd_kernel.system.http import origin_of
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 if TYPE_CHECKING:
     from langchain_core.tools import BaseTool

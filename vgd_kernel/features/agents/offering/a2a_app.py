@@ -40,8 +40,8 @@ from vgd_kernel.features.agents.offering.calls import BASE, CALLER, CARD, STRICT
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.responses import answer_from
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.net.http import AsgiApp
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 _MODES = ["text/plain", "application/json"]
 _OWN_TYPE = b"application/a2a+json"

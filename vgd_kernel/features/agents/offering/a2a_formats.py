@@ -20,7 +20,7 @@ from vgd_kernel.features.agents.calling.a2a_task import restore_integers
 from vgd_kernel.features.agents.offering.catalogue import Entry
 from vgd_kernel.features.agents.offering.responses import Answer, arguments_from
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import NOTE, SOURCES
+from vgd_kernel.toolkit.llm.tools import NOTE, SOURCES
 
 
 def request_of(message: types.Message) -> dict[str, Any]:

@@ -29,8 +29,8 @@ from vgd_kernel.features.agents.offering.calls import TURN, IncomingCall, Offeri
 from vgd_kernel.features.agents.offering.responses import Answer
 from vgd_kernel.features.agents.offers import PROGRESS
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
-from vgd_kernel.model.llm.streaming import TEXT
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.llm.streaming import TEXT
 
 MAX_FINISHED = 200
 MAX_FINISHED_BYTES = 32_000_000

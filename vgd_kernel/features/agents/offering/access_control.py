@@ -15,8 +15,8 @@ from dataclasses import dataclass
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 MAX_CALLERS = 10_000
 """Size of the cache of verified tokens; the oldest is evicted."""

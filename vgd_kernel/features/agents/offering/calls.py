@@ -31,14 +31,14 @@ from vgd_kernel.features.agents.offers import CHANGED, LOG, PROGRESS, OfferSetti
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Context, Timer
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
-from vgd_kernel.model.llm.sessions import MAX_EXCHANGES, Sessions
-from vgd_kernel.model.llm.streaming import END, TEXT, Piece, piece_of
-from vgd_kernel.model.llm.tools import ArgumentError, ExtraResults, Tool
-from vgd_kernel.model.llm.usage_accounting import Account, accounts
 from vgd_kernel.model.message import Message, clone_value
-from vgd_kernel.model.runtime.platform_context import observer_context, platform
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX, QUESTION, Question
+from vgd_kernel.toolkit.llm.sessions import MAX_EXCHANGES, Sessions
+from vgd_kernel.toolkit.llm.streaming import END, TEXT, Piece, piece_of
+from vgd_kernel.toolkit.llm.tools import ArgumentError, ExtraResults, Tool
+from vgd_kernel.toolkit.llm.usage_accounting import Account, accounts
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 MAX_OPEN = 5000
 """Limit of running and waiting calls together."""

@@ -10,10 +10,10 @@ from typing import Any
 from vgd_kernel.features.agents.offers import FlowTool, ResourceOrPrompt
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.llm.schemas import Validator
-from vgd_kernel.model.llm.tools import ArgumentError, Tool, Toolbox
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.schemas import Validator
+from vgd_kernel.toolkit.llm.tools import ArgumentError, Tool, Toolbox
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 class UnknownEntryError(FlowError):
@@ -55,7 +55,7 @@ class Entry:
 
     @property
     def effect(self) -> str:
-        """See `vgd_kernel.model.llm.tools.Effect`."""
+        """See `vgd_kernel.toolkit.llm.tools.Effect`."""
         return self.source.effect if isinstance(self.source, Tool) else "reads"
 
     @cached_property

@@ -19,9 +19,9 @@ from vgd_kernel.features.agents.offering.catalogue import Entry, UnknownEntryErr
 from vgd_kernel.features.agents.offering.responses import Answer, answer_from
 from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import TRUNCATED
-from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.llm.tools import TRUNCATED
+from vgd_kernel.toolkit.net.http import AsgiApp
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 _STATUS = {"EINVAL": 400, "EDENIED": 403, "ECANCELED": 409, "ESTOPPED": 503, "ETIMEDOUT": 504}
 """The HTTP status for each error code of a failed call; 500 for any other."""

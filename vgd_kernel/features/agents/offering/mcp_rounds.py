@@ -28,8 +28,8 @@ from vgd_kernel.features.agents.offering.responses import (
 )
 from vgd_kernel.features.agents.offers import LOG, PROGRESS
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 SAMPLED_TOKENS = 1000
 """The token limit of a sampling request to the caller's model."""

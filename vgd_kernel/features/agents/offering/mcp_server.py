@@ -29,8 +29,8 @@ from vgd_kernel.features.agents.offering.mcp_rounds import Request, Round
 from vgd_kernel.features.agents.offering.responses import Answer, value_from
 from vgd_kernel.features.agents.offers import ResourceOrPrompt
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import NOTE, SOURCES, ArgumentError
-from vgd_kernel.model.net.http import AsgiApp
+from vgd_kernel.toolkit.llm.tools import NOTE, SOURCES, ArgumentError
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 POLL_S = 3.0
 """The interval at which the published lists are checked for changes."""

@@ -16,13 +16,13 @@ from vgd_kernel.features.agents.calls import CallFailedError
 from vgd_kernel.features.agents.offers import REQUESTS
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.details import listed_sources
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.values.serialize import MAX_DEPTH, key_text
-from vgd_kernel.model.values.table_values import labeled_table, named_row, spelled_number
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.details import listed_sources
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.llm.tools import NO_RESULT, TRUNCATED, describe_path, media_type_of
+from vgd_kernel.toolkit.values.serialize import MAX_DEPTH, key_text
+from vgd_kernel.toolkit.values.table_values import labeled_table, named_row, spelled_number
 
 MAX_ANSWER_BYTES = 16_000_000
 """Matches the router's response limit, so that flows can call each other."""

@@ -29,13 +29,13 @@ from vgd_kernel.features.agents.calls import (
 from vgd_kernel.features.agents.routing.retries import Retries, network_failure, status_failure
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import RequestError
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.net.http import HttpAnswer, HttpCall, http_session
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.circuits import Breaker
-from vgd_kernel.model.security.redaction import conceal, redact
-from vgd_kernel.model.telemetry.tracing import TraceContext
 from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall, http_session
+from vgd_kernel.toolkit.runtime.circuits import Breaker
+from vgd_kernel.toolkit.security.redaction import conceal, redact
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 logger = logging.getLogger(__name__)
 

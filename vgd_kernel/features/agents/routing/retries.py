@@ -15,8 +15,8 @@ from http.client import responses
 from typing import Any
 
 from vgd_kernel.features.agents.calls import CallFailedError, Outcome
-from vgd_kernel.model.runtime.circuits import BreakerPolicy
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
+from vgd_kernel.toolkit.runtime.circuits import BreakerPolicy
 
 MAX_DELAY_S = 60.0
 """The maximum retry delay; a call with a longer ``Retry-After`` is not retried."""

@@ -15,15 +15,15 @@ from vgd_kernel.features.agents.calls import Call, CallFailedError, Reply, Targe
 from vgd_kernel.features.agents.router import Link
 from vgd_kernel.features.agents.routing.link import RouterLink
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone_value
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.circuits import Circuits
-from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.tracing import TraceContext
-from vgd_kernel.model.values.preview import preview
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.runtime.circuits import Circuits
+from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.values.preview import preview
 
 RECENT_CALLS = 50
 """Calls retained per node; more than a panel shows at a glance."""

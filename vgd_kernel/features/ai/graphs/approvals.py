@@ -8,8 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.questions import Question
 
 _DECISIONS = {"yes": "approve", "no": "reject"}
 _TEXT = {"type": "string"}

@@ -17,7 +17,7 @@ from typing import Any
 import msgpack
 from langgraph.checkpoint.serde.jsonplus import EXT_PYDANTIC_V2, JsonPlusSerializer
 
-from vgd_kernel.model.runtime.folders import current
+from vgd_kernel.toolkit.runtime.folders import current
 
 _PREFIX = "vgd_graph_"
 

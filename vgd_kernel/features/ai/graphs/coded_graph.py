@@ -50,14 +50,14 @@ from vgd_kernel.features.ai.nodes._turns import question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.sessions import exchanges_of, missed
-from vgd_kernel.model.llm.streaming import Pieces
-from vgd_kernel.model.llm.tools import ToolResult
 from vgd_kernel.model.message import Message, clone_value
-from vgd_kernel.model.python.signatures import read_signature
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.system import patches
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.llm.sessions import exchanges_of, missed
+from vgd_kernel.toolkit.llm.streaming import Pieces
+from vgd_kernel.toolkit.llm.tools import ToolResult
+from vgd_kernel.toolkit.python.signatures import read_signature
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 PAUSE = "pause"
 """In place of the id of an interrupt: the graph stopped by ``interrupt_before`` or ``_after``."""

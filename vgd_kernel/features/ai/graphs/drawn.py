@@ -24,8 +24,8 @@ from vgd_kernel.engine.execution.shared_state import to_record
 from vgd_kernel.features.ai.step_totals import recounted
 from vgd_kernel.model.document.graphs import GraphShape
 from vgd_kernel.model.document.wiring import reachable
-from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, UNDEFINED, Message, clone
+from vgd_kernel.toolkit.llm.questions import Question
 
 Envelope = dict[str, Any]
 Action = Callable[[Any], Awaitable[Any]]

@@ -5,7 +5,7 @@ from typing import Any
 
 from vgd_kernel.features.ai.graphs.threads import ThreadRunner, config_of
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 MAX_LISTED = 200
 """The default limit of threads or checkpoints in one response."""

@@ -23,8 +23,8 @@ from vgd_kernel.features.ai.nodes._turns import is_untrusted
 from vgd_kernel.features.ai.step_totals import at_start, for_join, for_model
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.document.graphs import GraphShape
-from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import SHARED_KEYS, Message, clone
+from vgd_kernel.toolkit.llm.questions import Question
 
 _OF_ONE_TURN = frozenset(
     ("reset", "images", "filter", "system", "caller", OVERRIDES, JUST_ATTACHED)

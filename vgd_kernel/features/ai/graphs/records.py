@@ -13,8 +13,8 @@ from typing import Any, Literal
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.message import Message
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
 
 Status = Literal["running", "waiting", "failed", "done"]
 

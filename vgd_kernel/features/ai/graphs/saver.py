@@ -24,7 +24,7 @@ from langgraph.store.base import Item, Op, PutOp, Result
 from langgraph.store.memory import InMemoryStore
 
 from vgd_kernel.model.context import Context
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
 
 Append = Callable[[str, bytes], Awaitable[None]]
 """Persists more bytes of a thread's journal."""

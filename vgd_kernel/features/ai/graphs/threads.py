@@ -25,9 +25,9 @@ from vgd_kernel.features.ai.graphs.message_serialization import MessagePacker
 from vgd_kernel.features.ai.graphs.records import Records, Status, Thread
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.llm.tools import own_session
 from vgd_kernel.model.message import SHARED_KEYS, Message
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.llm.tools import own_session
 
 if TYPE_CHECKING:
     from langchain_core.runnables import RunnableConfig

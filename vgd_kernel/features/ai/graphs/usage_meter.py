@@ -38,8 +38,8 @@ from vgd_kernel.features.ai.models.streaming import (
 from vgd_kernel.features.ai.models.tool_usage import OWN_CALL, calls_of, count_for_caller
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system import patches
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _REMEDY = "Your code calls it, so add a chat model with this model name and its prices to the flow."
 

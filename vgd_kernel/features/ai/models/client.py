@@ -43,12 +43,12 @@ from vgd_kernel.features.ai.models.streaming import Request
 from vgd_kernel.features.ai.models.tool_usage import count_for_caller
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import Tool
-from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.model.runtime.circuits import Attempt, CircuitOpenError, Circuits
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.tools import Tool
+from vgd_kernel.toolkit.python.libraries import import_failure
+from vgd_kernel.toolkit.runtime.circuits import Attempt, CircuitOpenError, Circuits
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.security.redaction import redact
 
 PROBE_TOKENS = 16
 """The lowest limit that OpenAI's models accept."""

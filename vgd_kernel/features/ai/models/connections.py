@@ -11,7 +11,7 @@ from vgd_kernel.features.ai.models.parameters import Parameters
 from vgd_kernel.features.ai.models.providers import CONNECT_S
 from vgd_kernel.features.ai.models.tool_usage import OWN_CALL
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.guard import Guard
+from vgd_kernel.toolkit.security.guard import Guard
 
 Functions = Sequence[Mapping[str, Any]]
 

@@ -7,9 +7,9 @@ from contextlib import suppress
 from typing import Any, Literal
 
 from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
-from vgd_kernel.model.security.redaction import REDACTED, redact
-from vgd_kernel.model.units.times import UNITS_S
 from vgd_kernel.system.retry import backoff_s, parse_retry_after
+from vgd_kernel.toolkit.security.redaction import REDACTED, redact
+from vgd_kernel.toolkit.units.times import UNITS_S
 
 TRANSIENT = frozenset({"unreachable", "rate-limit", "server", "cut", "empty"})
 """Retryable codes. A timeout is not retried, because that would add load to a slow model."""

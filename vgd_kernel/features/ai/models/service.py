@@ -9,9 +9,9 @@ from vgd_kernel.features.ai.models.failures import explain
 from vgd_kernel.features.ai.models.providers import CONNECT_S, NO_KEY, completed
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.toolkit.python.libraries import import_failure
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.guard import guard_of
 
 
 class Models:

@@ -14,7 +14,7 @@ from vgd_kernel.features.ai.models.message_conversion import texts_of
 from vgd_kernel.features.ai.models.providers import is_compatible
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 CHARACTERS_PER_TOKEN = 4
 """OpenAI's rule of thumb for English; used where a provider reports no tokens."""

@@ -9,9 +9,9 @@ from vgd_kernel.features.ai.chat_models import Usage
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import CallError
-from vgd_kernel.model.llm.usage_accounting import Account, accounts
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.runtime.platform_context import observer_context, platform
+from vgd_kernel.toolkit.llm.usage_accounting import Account, accounts
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 
 OWN_CALL = "vgd_counted"
 """A key in LangChain's metadata that marks the requests of a *chat model* node."""

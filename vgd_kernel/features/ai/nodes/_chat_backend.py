@@ -16,8 +16,8 @@ from vgd_kernel.features.ai.nodes._chat_conversations import DOCUMENT_BYTES, Con
 from vgd_kernel.features.ai.nodes._chat_store import ChatStore
 from vgd_kernel.features.ai.nodes._chat_turn import ChatTurn, Json
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 IMAGE_BYTES = 3_000_000
 """Largest image; as base64 it stays below the 5 MB that Anthropic takes."""

@@ -15,8 +15,8 @@ from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.cases import Expected, FlowCase, Given
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 MAX_RECORDED_CHARS = 200_000
 """The limit for one property as JSON; a larger one does not belong in a flow file."""

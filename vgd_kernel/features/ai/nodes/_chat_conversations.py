@@ -32,14 +32,14 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.context import Timer
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.details import detail_text
-from vgd_kernel.model.llm.questions import MAX_ANSWER_CHARS, QUESTION
-from vgd_kernel.model.llm.streaming import ERROR, TEXT, Piece
-from vgd_kernel.model.llm.usage_accounting import Account, accounts
-from vgd_kernel.model.runtime.folders import absolute_file, default_file
-from vgd_kernel.model.runtime.platform_context import observer_context, platform
 from vgd_kernel.model.services import Workplace, Workplaces
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.llm.details import detail_text
+from vgd_kernel.toolkit.llm.questions import MAX_ANSWER_CHARS, QUESTION
+from vgd_kernel.toolkit.llm.streaming import ERROR, TEXT, Piece
+from vgd_kernel.toolkit.llm.usage_accounting import Account, accounts
+from vgd_kernel.toolkit.runtime.folders import absolute_file, default_file
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 
 ResultT = TypeVar("ResultT")
 

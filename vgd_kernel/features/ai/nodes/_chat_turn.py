@@ -11,11 +11,11 @@ from dataclasses import dataclass, field, fields
 from typing import Any, Literal
 
 from vgd_kernel.features.ai.attachments import ATTACHED, JUST_ATTACHED
-from vgd_kernel.model.llm.details import MAX_DETAILS, detail_text, listed_sources
-from vgd_kernel.model.llm.sessions import MAX_EXCHANGES
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.model.values.table_values import with_row_labels
+from vgd_kernel.toolkit.llm.details import MAX_DETAILS, detail_text, listed_sources
+from vgd_kernel.toolkit.llm.sessions import MAX_EXCHANGES
+from vgd_kernel.toolkit.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.table_values import with_row_labels
 
 State = Literal["working", "waiting", "done", "stopped", "failed"]
 Json = dict[str, Any]

@@ -30,10 +30,10 @@ from vgd_kernel.features.ai.nodes.graph_step import GraphStep
 from vgd_kernel.model import Message, Node
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.runtime.platform_context import observer_context, platform
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.system.http import RateLimiter, TooLargeError, read_all
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
+from vgd_kernel.toolkit.security.redaction import redact
 
 MAX_BYTES = 3 * IMAGE_BYTES
 _VISITOR = "api"

@@ -24,10 +24,10 @@ from vgd_kernel.features.ai.nodes._model_nodes import replace_question, report
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.llm.sessions import Sessions, session_of
-from vgd_kernel.model.llm.streaming import Pieces
-from vgd_kernel.model.llm.tools import Tool
 from vgd_kernel.system.json_schema import schema_validator
+from vgd_kernel.toolkit.llm.sessions import Sessions, session_of
+from vgd_kernel.toolkit.llm.streaming import Pieces
+from vgd_kernel.toolkit.llm.tools import Tool
 
 _accepted: WeakKeyDictionary[ModelClient, int] = WeakKeyDictionary()
 """The size of the largest prompt that each model has accepted, in characters."""

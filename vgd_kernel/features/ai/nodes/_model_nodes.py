@@ -12,7 +12,7 @@ from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, U
 from vgd_kernel.features.ai.models.tool_usage import note_truncation
 from vgd_kernel.model import Context, Message, Receive, code_field, config_field
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.llm.streaming import END, piece_of
+from vgd_kernel.toolkit.llm.streaming import END, piece_of
 
 MESSAGES_PER_SLOT = 4
 """Concurrent messages per model request slot, since some wait for a tool or a session."""

@@ -9,8 +9,8 @@ from typing import Any
 
 from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question, UnknownQuestionError
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse, HttpRoute, HttpServer
+from vgd_kernel.toolkit.llm.questions import Question, UnknownQuestionError
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, HttpRoute, HttpServer
 
 _JSON = (("Content-Type", "application/json; charset=utf-8"), ("Cache-Control", "no-store"))
 

@@ -14,7 +14,7 @@ from typing import Any
 from vgd_kernel.features.ai.nodes._turns import MAX_IMAGES, as_text, image_type, image_url
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.llm.tools import (
+from vgd_kernel.toolkit.llm.tools import (
     NO_RESULT,
     File,
     ToolResult,
@@ -22,8 +22,8 @@ from vgd_kernel.model.llm.tools import (
     media_type_of,
     shortened,
 )
-from vgd_kernel.model.values.serialize import MAX_DEPTH, to_jsonable
-from vgd_kernel.model.values.table_values import (
+from vgd_kernel.toolkit.values.serialize import MAX_DEPTH, to_jsonable
+from vgd_kernel.toolkit.values.table_values import (
     labeled_table,
     named_row,
     native_value,

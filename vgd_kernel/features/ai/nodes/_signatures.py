@@ -20,13 +20,13 @@ from vgd_kernel.model.catalog.port_types import resolve
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.function_node import ARGUMENTS, MESSAGE, FunctionNode
-from vgd_kernel.model.llm.schemas import Property, object_schema
-from vgd_kernel.model.llm.tool_functions import CALL, takes_arguments
-from vgd_kernel.model.llm.tools import ArgumentError
-from vgd_kernel.model.python.signatures import annotations_of, read_signature
-from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.system.json_schema import parse_schema
+from vgd_kernel.toolkit.llm.schemas import Property, object_schema
+from vgd_kernel.toolkit.llm.tool_functions import CALL, takes_arguments
+from vgd_kernel.toolkit.llm.tools import ArgumentError
+from vgd_kernel.toolkit.python.signatures import annotations_of, read_signature
+from vgd_kernel.toolkit.python.syntax import parse_python
+from vgd_kernel.toolkit.security.confinement import Policy
 
 _JSON_TYPES = ("string", "number", "boolean", "array", "object")
 _FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)

@@ -11,10 +11,10 @@ from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.tools import media_type_of
-from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.model.values.table_values import labeled_table, native_list
 from vgd_kernel.system.encodings import marked_encoding
+from vgd_kernel.toolkit.llm.tools import media_type_of
+from vgd_kernel.toolkit.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.table_values import labeled_table, native_list
 
 MAX_CHARACTERS = 4_000_000
 """The limit for one question: about a million tokens, the largest model context."""

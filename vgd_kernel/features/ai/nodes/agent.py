@@ -30,11 +30,13 @@ from vgd_kernel.model import Context, Message, NodeSpec, Receive, clone, clone_v
 from vgd_kernel.model.errors import CallError, FlowError, PeerError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX, QUESTION, Question
-from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
-from vgd_kernel.model.llm.sessions import MAX_SESSIONS, Sessions, session_of
-from vgd_kernel.model.llm.streaming import Pieces
-from vgd_kernel.model.llm.tools import (
+from vgd_kernel.system.json_schema import parse_schema, schema_validator
+from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX, QUESTION, Question
+from vgd_kernel.toolkit.llm.schemas import Property, check_rows, object_schema, rows_form
+from vgd_kernel.toolkit.llm.sessions import MAX_SESSIONS, Sessions, session_of
+from vgd_kernel.toolkit.llm.streaming import Pieces
+from vgd_kernel.toolkit.llm.tools import (
     ALWAYS_PASSED,
     ArgumentError,
     Tool,
@@ -44,12 +46,10 @@ from vgd_kernel.model.llm.tools import (
     tool_context,
     tools_of,
 )
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.telemetry.tracing import TraceContext
-from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.system.json_schema import parse_schema, schema_validator
-from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 _APPROVED = f"{DURABLE_PREFIX}approved:"
 """State key prefix of a question's ID; the value is the `Outcome` of the approved call."""

@@ -11,10 +11,10 @@ from vgd_kernel.features.ai.nodes._question_routes import serve_questions, url_f
 from vgd_kernel.model import UNDEFINED, Context, Message, NodeSpec, Receive, text_field
 from vgd_kernel.model.fields import field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.mustache import compile_template
-from vgd_kernel.model.llm.questions import Question
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.values import paths
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.llm.questions import Question
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.values import paths
 
 
 class AskAPerson(NodeWithCredentials):

@@ -7,7 +7,7 @@ from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
 from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
-from vgd_kernel.model.llm.sessions import Sessions, session_of
+from vgd_kernel.toolkit.llm.sessions import Sessions, session_of
 
 
 class Chat(Node):

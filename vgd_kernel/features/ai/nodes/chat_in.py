@@ -11,9 +11,9 @@ from pydantic import Field
 from vgd_kernel.model import Context, Label, NodeSpec, Receive, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach
 
 if TYPE_CHECKING:
     from vgd_kernel.features.ai.nodes._chat_conversations import Conversations

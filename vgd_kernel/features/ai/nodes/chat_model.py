@@ -21,9 +21,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, hosts_named
-from vgd_kernel.model.security.redaction import conceal
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, hosts_named
+from vgd_kernel.toolkit.security.redaction import conceal
 
 _PER_MILLION = "Per million tokens. Leave empty to use the list price, if known."
 _RESERVED = {"model", "messages", "contents", "input", "tools", "stream", "n", "max_tokens"}

@@ -8,8 +8,8 @@ from typing import ClassVar
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.streaming import END, piece_of
-from vgd_kernel.model.runtime.platform_context import observer_context, platform
+from vgd_kernel.toolkit.llm.streaming import END, piece_of
+from vgd_kernel.toolkit.runtime.platform_context import observer_context, platform
 
 
 class ChatOut(Node):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, clone, hidden_field
 from vgd_kernel.model.document.graphs import DONE, StepReports
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 class GraphStep(Node):

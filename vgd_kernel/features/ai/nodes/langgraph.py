@@ -21,7 +21,7 @@ from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 _FORM = {
     "source": hint(

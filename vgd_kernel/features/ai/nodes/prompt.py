@@ -9,7 +9,7 @@ from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked, field
-from vgd_kernel.model.js.mustache import compile_template
+from vgd_kernel.toolkit.js.mustache import compile_template
 
 
 class Prompt(Node):

@@ -16,8 +16,8 @@ from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_fie
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.llm.schemas import Property, check_rows, object_schema, rows_form
 from vgd_kernel.system.json_schema import parse_schema
+from vgd_kernel.toolkit.llm.schemas import Property, check_rows, object_schema, rows_form
 
 
 class StructuredOutput(Node):

@@ -19,15 +19,22 @@ from vgd_kernel.model.errors import CallError, FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.function_node import AWAITED, FunctionNode
-from vgd_kernel.model.llm.schemas import Property, check_rows, rows_form
-from vgd_kernel.model.llm.streaming import piece_of
-from vgd_kernel.model.llm.tools import TRUNCATED, Effect, ExtraResults, File, ToolResult, tool_name
-from vgd_kernel.model.llm.tools import Tool as ModelTool
-from vgd_kernel.model.llm.usage_accounting import Account, accounts
-from vgd_kernel.model.python.environment import installation_of
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.confinement import Policy, policy_of
 from vgd_kernel.system.json_schema import parse_schema
+from vgd_kernel.toolkit.llm.schemas import Property, check_rows, rows_form
+from vgd_kernel.toolkit.llm.streaming import piece_of
+from vgd_kernel.toolkit.llm.tools import (
+    TRUNCATED,
+    Effect,
+    ExtraResults,
+    File,
+    ToolResult,
+    tool_name,
+)
+from vgd_kernel.toolkit.llm.tools import Tool as ModelTool
+from vgd_kernel.toolkit.llm.usage_accounting import Account, accounts
+from vgd_kernel.toolkit.python.environment import installation_of
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.confinement import Policy, policy_of
 
 
 class Tool(Node):
@@ -115,7 +122,8 @@ class Tool(Node):
 
 
 class WiredTool:
-    """Implements `vgd_kernel.model.llm.tools.Toolbox` and an offer's `FlowTool` for a tool node."""
+    """Implements `vgd_kernel.toolkit.llm.tools.Toolbox` and an offer's `FlowTool` for a tool
+    node."""
 
     def __init__(self, ctx: Context, config: Tool) -> None:
         """Listen for returned messages and for errors."""

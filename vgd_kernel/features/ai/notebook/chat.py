@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.document.cases import FlowCase, add_case, cases_of, parse_case
 from vgd_kernel.model.errors import CallError, FlowError, VgdError
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.front_ends import reconnect
 from vgd_kernel.notebook.output import _is_watched
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     import pandas as pd

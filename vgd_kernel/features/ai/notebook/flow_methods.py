@@ -20,11 +20,11 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
-from vgd_kernel.model.python.libraries import need_libraries
-from vgd_kernel.model.security.credentials import NodeWithCredentials
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.dependencies import is_langchain_tool
 from vgd_kernel.notebook.node_ref import NodeLike
+from vgd_kernel.toolkit.python.libraries import need_libraries
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 if TYPE_CHECKING:
     from langgraph.graph.state import CompiledStateGraph

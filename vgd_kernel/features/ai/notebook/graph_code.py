@@ -17,8 +17,6 @@ from types import FunctionType
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.cell_names import changes, names_of
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.notebook.dependencies import (
     NODE_NAMES,
     BulkDataError,
@@ -27,6 +25,8 @@ from vgd_kernel.notebook.dependencies import (
     decorated_tool,
     source_of,
 )
+from vgd_kernel.toolkit.python.cell_names import changes, names_of
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAY_DIFFER = "In the node of %s, %s may differ from the notebook's: %s. Build it in a function."
 _MADE_AGAIN = "it is too large to copy, so the node reads its files and computes it again"

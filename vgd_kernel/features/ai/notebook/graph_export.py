@@ -18,10 +18,10 @@ from vgd_kernel.features.ai.graph_model import find_graphs
 from vgd_kernel.features.ai.graphs.drawn import Action, DrawnGraph, node_name
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.questions import Question
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import canonical_type
 from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.toolkit.llm.questions import Question
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

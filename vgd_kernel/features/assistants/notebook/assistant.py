@@ -24,17 +24,17 @@ from vgd_kernel.model import installed
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.security.literal_secrets import is_secret_name
-from vgd_kernel.model.security.redaction import SHORTEST
-from vgd_kernel.model.telemetry.events import LogRecord
-from vgd_kernel.model.values.deferred import Deferred
 from vgd_kernel.notebook.calls import Calls
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.inspection.table_view import DeferredView, TableView, is_table
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.settings import process_environment, secret_variables, whole_environment
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.security.literal_secrets import is_secret_name
+from vgd_kernel.toolkit.security.redaction import SHORTEST
+from vgd_kernel.toolkit.telemetry.events import LogRecord
+from vgd_kernel.toolkit.values.deferred import Deferred
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow

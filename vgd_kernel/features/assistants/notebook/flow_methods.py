@@ -7,13 +7,13 @@ from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 from uuid import uuid4
 
-from vgd_kernel.model.builder.symbols import NodeId
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.revisions.difference import EntryNames, differences
 from vgd_kernel.model.revisions.three_way import merge
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.revisions import Differences
+from vgd_kernel.toolkit.builder.symbols import NodeId
 
 if TYPE_CHECKING:
     from vgd_kernel.features.assistants.draft import Draft

@@ -10,8 +10,8 @@ from vgd_kernel.features.assistants.settings import AssistantSettings
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE
 from vgd_kernel.settings import read_settings
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE
 
 _TYPE = "chat model"
 

@@ -6,10 +6,10 @@ import linecache
 import traceback
 from typing import Any
 
-from vgd_kernel.model.builder.names import resolve_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.notebook.flow import Flow
 from vgd_kernel.notebook.node_methods import method_names, signature_text
+from vgd_kernel.toolkit.builder.names import resolve_type
 
 _FILE = "<flow code>"
 

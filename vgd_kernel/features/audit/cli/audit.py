@@ -18,7 +18,7 @@ from vgd_kernel.features.audit.chain import Entry, first_break
 from vgd_kernel.features.audit.log import FILE, read_entries
 from vgd_kernel.features.audit.search import FILTERS, Change, ChangeQuery, query_changes
 from vgd_kernel.model.errors import FlowSyntaxError, PlatformError
-from vgd_kernel.model.units.times import local_time
+from vgd_kernel.toolkit.units.times import local_time
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -15,9 +15,9 @@ from vgd_kernel.cli.progress import Progress
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli.hub_folder import hub_in
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.units.sizes import size_text
 from vgd_kernel.settings import Settings, secrets_folder, state_folder
 from vgd_kernel.system.signals import treat_termination_as_interrupt
+from vgd_kernel.toolkit.units.sizes import size_text
 
 if TYPE_CHECKING:
     from vgd_kernel.features.backup.contents import Places

@@ -9,9 +9,9 @@ from pydantic import Field
 from vgd_kernel.features.backup.model import BackupOrder, Backups
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.units.sizes import size_text
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.units.sizes import size_text
 
 
 class Backup(Node):

@@ -16,9 +16,9 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.group import read_device_values
 from vgd_kernel.features.deployments.cli.rollout import add_plan, plan_of, report, runs_on_group
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.distribution.placement import WHEN_ALONE
 from vgd_kernel.model.document.pins import sends_at_start
 from vgd_kernel.model.errors import FlowError, group_by_package
+from vgd_kernel.toolkit.distribution.placement import WHEN_ALONE
 
 NAME = "deploy"
 HELP = "deploy a flow file as a new revision that keeps running on a worker"

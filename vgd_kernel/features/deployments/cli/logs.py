@@ -12,7 +12,7 @@ from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.model.document.node_names import display_name
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.serialize import from_jsonable, to_line
+from vgd_kernel.toolkit.values.serialize import from_jsonable, to_line
 
 NAME = "logs"
 HELP = "print the log of a deployment"

@@ -8,7 +8,7 @@ from typing import Any
 
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 NAME = "ps"
 HELP = "list the deployments and their parts, or the workers with --workers"

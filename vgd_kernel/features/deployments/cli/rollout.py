@@ -14,7 +14,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.formatting import figure_texts, follow, percent, url_lines
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.features.deployments.rollouts.model import STRATEGIES, Aspect, Rollout
-from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

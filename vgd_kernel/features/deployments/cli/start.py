@@ -8,7 +8,7 @@ from vgd_kernel.cli import durations
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.cli.rollout import explain_timeout, print_deployment
-from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 NAME = "start"
 HELP = "restart a stopped deployment from its last revision"

@@ -12,9 +12,9 @@ from typing import Any
 from vgd_kernel.cli.remote import print_rows
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.deployments.worker.status_file import read_reports
-from vgd_kernel.model.distribution.placement import WHEN_ALONE
-from vgd_kernel.model.units.times import format_duration, local_time
 from vgd_kernel.services.cluster.card import describe_labels
+from vgd_kernel.toolkit.distribution.placement import WHEN_ALONE
+from vgd_kernel.toolkit.units.times import format_duration, local_time
 
 Report = Mapping[str, Any]
 

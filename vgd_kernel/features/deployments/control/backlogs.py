@@ -29,8 +29,8 @@ from vgd_kernel.features.deployments.replicas import copy_id, deployment_of, rep
 from vgd_kernel.features.deployments.wires.backlogs import STALLED_S
 from vgd_kernel.features.deployments.wires.run_wires import LOSS_SHOWN_S
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 Json = dict[str, Any]
 

@@ -31,13 +31,13 @@ from vgd_kernel.features.deployments.replicas import Part, Staging
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.features.deployments.worker_requirements import needed_modules
 from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.python.environment import declarations
 from vgd_kernel.model.registry import Registry, has_type, installed
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.python.environment import declarations
 
 _LOOPBACK = ("", "localhost", "127.0.0.1", "::1")  # not `is_loopback`: 127.0.0.2 is another broker
 

@@ -23,11 +23,11 @@ from vgd_kernel.features.deployments.control.worker_discovery import (
 )
 from vgd_kernel.features.deployments.mesh.startup import open_mesh
 from vgd_kernel.model.errors import PeerError, PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import ClusterSettings
 from vgd_kernel.system.tasks import TaskSet, wait_for_event
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.uplinks import Uplinks

@@ -68,14 +68,14 @@ from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.features.deployments.vitals import Vitals, poll_vitals
 from vgd_kernel.model.errors import WorkerLostError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import RESTART, WorkerCard
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.process import describe_exit, runs
 from vgd_kernel.system.signals import KILL
 from vgd_kernel.system.tasks import TaskSet, cancel_and_wait
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust

@@ -23,7 +23,6 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.card_file import await_card
 from vgd_kernel.features.deployments.control.dashboard import Dashboard
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER, ClusterSettings
 from vgd_kernel.services.cluster.dask_import import import_distributed, quiet_scheduler
@@ -33,6 +32,7 @@ from vgd_kernel.system.process import Process, last_lines, runs, start
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.signals import KILL, send_signal
 from vgd_kernel.system.tasks import TaskSet, wait_for_event
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust

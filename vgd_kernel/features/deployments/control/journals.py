@@ -10,10 +10,10 @@ from dataclasses import replace
 from typing import Any
 
 from vgd_kernel.features.deployments.store.journal import Cursor, JournalTable, Record
-from vgd_kernel.model.telemetry.events import LogLevel, LogRecord
 from vgd_kernel.services.store import Store
 from vgd_kernel.services.telemetry.logs import log_deployment_line
 from vgd_kernel.services.typed_json import without_exact
+from vgd_kernel.toolkit.telemetry.events import LogLevel, LogRecord
 
 WRITE_EVERY_S = 0.5
 """The batch interval. A server that is killed before a write rereads the records from the worker,

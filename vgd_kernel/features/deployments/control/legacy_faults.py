@@ -19,8 +19,8 @@ from vgd_kernel.features.deployments.replicas import Copy, deployment_of
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
 from vgd_kernel.model.errors import Problem, VgdError
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.store import Store
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.controller import Controller

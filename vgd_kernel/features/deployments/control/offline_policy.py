@@ -11,8 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from vgd_kernel.features.deployments.replicas import Copy
-from vgd_kernel.model.distribution.placement import WHEN_ALONE, Placement, WhenAlone
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import WHEN_ALONE, Placement, WhenAlone
 
 
 @dataclass(slots=True)

@@ -40,15 +40,15 @@ from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.shipping import ship
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry
-from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.model.registry import Registry as NodeTypes
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.runtime.context_stores import is_declared
-from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.secrets.secret_store import require_variables
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.python.environment import BUILDING
+from vgd_kernel.toolkit.runtime.context_stores import is_declared
+from vgd_kernel.toolkit.security.literal_secrets import references_in
 
 SAVE_LIMIT_S = 3.0
 """How long a stopping server waits for the state of its own workers."""

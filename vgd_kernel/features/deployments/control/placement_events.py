@@ -13,9 +13,9 @@ from typing import Any, Literal
 
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.deployments.replicas import Part
-from vgd_kernel.model.distribution.placement import WhenAlone
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import WhenAlone
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 Cause = Literal["crash", "stuck", "stopped", "unknown"]
 """A worker exited with an error; was blocked for too long; was killed or shut down; or unknown."""

@@ -25,8 +25,8 @@ from vgd_kernel.features.deployments.planner import (
     plan,
 )
 from vgd_kernel.features.deployments.replicas import Copy, ReplicaSet, machine_of
-from vgd_kernel.model.python.environment import BUILDING
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.python.environment import BUILDING
 
 LAST_RESORT_LOAD = 1_000_000
 

@@ -103,9 +103,9 @@ from vgd_kernel.features.deployments.replicas import (
     deployment_of,
     machine_of,
 )
-from vgd_kernel.model.distribution.placement import WhenAlone
-from vgd_kernel.model.telemetry.faults import failures, summarize
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.toolkit.distribution.placement import WhenAlone
+from vgd_kernel.toolkit.telemetry.faults import failures, summarize
 
 LOSSES_ALLOWED = 5
 """A replica fails after crashing this many workers within `LOSSES_WITHIN_S`, or within `MEMORY_S`

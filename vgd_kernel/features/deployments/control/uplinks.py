@@ -22,11 +22,11 @@ from vgd_kernel.features.deployments.mesh.roster import id_of
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import PACES, STANDARD
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.model.errors import PeerError, VgdError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.card import DIALS_OUT, WorkerCard
 from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.leadership import Leadership

@@ -27,9 +27,6 @@ from vgd_kernel.features.deployments.gateway.route_table import (
     qualified_prefix,
 )
 from vgd_kernel.features.deployments.replicas import Copy, deployment_of
-from vgd_kernel.model.net.http import AsgiApp
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.telemetry.faults import Fault
 from vgd_kernel.services.cluster.card import HTTP_TUNNEL
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.http_server import configure_routes, root_of
@@ -39,6 +36,9 @@ from vgd_kernel.services.network.tunnel import Tunnel, UnreachableError, refuse
 from vgd_kernel.services.network.webhook_forwarding import FrontLink
 from vgd_kernel.system.http import origin_of
 from vgd_kernel.system.tasks import TaskSet, every, wait_for_event
+from vgd_kernel.toolkit.net.http import AsgiApp
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.catalog import Catalog

@@ -8,9 +8,9 @@ import logging
 from typing import TYPE_CHECKING
 
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.handshake_errors import JOIN
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.mesh.gossip import Gossip

@@ -12,8 +12,8 @@ from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec,
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.expressions import Language, compile_expression
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.expressions import Language, compile_expression
 
 Measure = Literal["errors", "latency", "cpu", "memory", "cost", "value"]
 

@@ -25,18 +25,18 @@ from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.builder.symbols import NodeId, id_or_name
 from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
-from vgd_kernel.model.python.environment import build_progress
 from vgd_kernel.model.registry import has_type
-from vgd_kernel.model.telemetry.faults import shown
-from vgd_kernel.model.units.times import Duration, to_seconds
-from vgd_kernel.model.values.serialize import from_jsonable, to_jsonable
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.typed_json import read
+from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
+from vgd_kernel.toolkit.python.environment import build_progress
+from vgd_kernel.toolkit.telemetry.faults import shown
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
+from vgd_kernel.toolkit.values.serialize import from_jsonable, to_jsonable
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -25,12 +25,12 @@ from vgd_kernel.features.deployments.notebook.revision_changes import (
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, ServerError, VgdError
 from vgd_kernel.model.flow import Change
-from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.canvas_backend import CanvasBackend, RemoteRun
 from vgd_kernel.notebook.change_detection import Modifications
 from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.system.rpc import PendingRequests
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -10,8 +10,8 @@ from html import escape
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.deployments.cli.formatting import figure_texts, percent, promotion_lines
-from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.notebook.cards import CLEAR, COLORS, PENDING, card
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -15,12 +15,12 @@ from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.context_stores import REPLICATED, is_declared
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.notebook.server_software import check_server
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, is_declared
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.notebook.deployment import Deployment
@@ -81,8 +81,8 @@ class FlowDeployments(BaseFlow):
                 creates a new revision.
             on: Labels that the worker must have (``{"site": "plant-1"}`` or ``"site=plant-1"``).
                 Tabs, groups and nodes can override them
-                (`vgd_kernel.model.distribution.placement`). If this and the next five arguments are
-                omitted, an existing deployment keeps its placement.
+                (`vgd_kernel.toolkit.distribution.placement`). If this and the next five arguments
+                are omitted, an existing deployment keeps its placement.
             each: Run one instance on every device that has the labels, including devices that join
                 later. New revisions then default to the rollout ``waves``. Unchanged if omitted.
             resources: The worker resources to reserve (``{"GPU": 1}``).

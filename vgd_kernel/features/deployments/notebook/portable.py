@@ -18,7 +18,6 @@ from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.model.errors import FunctionCodeError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.function_node import ARGUMENTS, AWAITED, FunctionNode
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.model.registry import has_type
 from vgd_kernel.notebook.dependencies import (
     Dependencies,
@@ -27,6 +26,7 @@ from vgd_kernel.notebook.dependencies import (
     refused,
     whole_source_of,
 )
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def portable(

@@ -10,7 +10,7 @@ from pydantic import BaseModel, ConfigDict, Field, model_validator
 
 from vgd_kernel.features.deployments.rollouts.waves import SHARES
 from vgd_kernel.model.fields import PathText
-from vgd_kernel.model.units.times import Seconds, format_duration
+from vgd_kernel.toolkit.units.times import Seconds, format_duration
 
 Strategy = Literal["at-once", "judged", "canary", "ab", "waves"]
 

@@ -46,10 +46,10 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.store.outcomes import OutcomeTable
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.telemetry.events import LogLevel
-from vgd_kernel.model.telemetry.faults import Fault, failures
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.telemetry.events import LogLevel
+from vgd_kernel.toolkit.telemetry.faults import Fault, failures
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.control.controller import Controller

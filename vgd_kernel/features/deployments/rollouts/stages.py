@@ -19,13 +19,13 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.errors import DeploymentStateError
 from vgd_kernel.features.deployments.rollouts.model import RolloutPlan
 from vgd_kernel.features.deployments.store.deployments import Revision
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.revisions.difference import differences
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import marked
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.service import Deployments

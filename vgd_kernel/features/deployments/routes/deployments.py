@@ -25,9 +25,9 @@ from vgd_kernel.features.deployments.store.deployments import DeploymentTable, R
 from vgd_kernel.features.deployments.store.state import StateTable
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.confinement.grants import Grants
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 
 class DeploymentBody(Body):

@@ -20,8 +20,8 @@ from vgd_kernel.features.deployments.folders import folder_on_worker
 from vgd_kernel.features.deployments.origin import Origin
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.services.inspection import Questions, choice_questions, editor_questions
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
 
 
 class EditorHandler(VGDHandler):

@@ -9,9 +9,9 @@ from vgd_server.access import allowed
 from vgd_server.base import MAX_WAIT_S, Body, VGDHandler, wants_marked_numbers
 
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.model.values.preview import with_null_cells
-from vgd_kernel.model.values.serialize import with_null_numbers
 from vgd_kernel.services.typed_json import without_exact
+from vgd_kernel.toolkit.values.preview import with_null_cells
+from vgd_kernel.toolkit.values.serialize import with_null_numbers
 
 
 class MessageBody(Body):

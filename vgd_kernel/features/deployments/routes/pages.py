@@ -20,9 +20,9 @@ from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.routes.page_proxy import Upstream, tickets_of
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.http import ANY_ADDRESS
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 _PATH = r"^(/[\w~@+-][\w.~@+-]*)*$"
 

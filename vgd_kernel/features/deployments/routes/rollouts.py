@@ -11,7 +11,7 @@ from vgd_kernel.features.deployments.rollouts.outcomes import MAX_DAYS
 from vgd_kernel.features.deployments.rollouts.stages import PromotionPlan, prepare, promote
 from vgd_kernel.features.deployments.routes.deployments import guard_stage
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.model.distribution.placement import Placement
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 DAYS = 30.0
 """The default period for metrics."""

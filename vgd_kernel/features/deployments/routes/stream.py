@@ -25,9 +25,9 @@ from vgd_kernel.app import Platform
 from vgd_kernel.features.audit.extension import note
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.model.errors import FlowError, VgdError
-from vgd_kernel.model.values.preview import with_null_cells
-from vgd_kernel.model.values.serialize import with_null_numbers
 from vgd_kernel.services.inspection import describe, read_only_questions
+from vgd_kernel.toolkit.values.preview import with_null_cells
+from vgd_kernel.toolkit.values.serialize import with_null_numbers
 
 if TYPE_CHECKING:
     import aiohttp

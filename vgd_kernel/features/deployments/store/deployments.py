@@ -10,13 +10,13 @@ from typing import Any, Literal
 
 from vgd_kernel.features.deployments.device_values import DeviceValues, parse_device_values
 from vgd_kernel.features.deployments.origin import Origin
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import has_moved_secrets
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 Desired = Literal["running", "stopped"]
 

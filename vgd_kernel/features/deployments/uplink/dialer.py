@@ -14,10 +14,10 @@ from urllib.parse import SplitResult, unquote, urlsplit
 
 from vgd_kernel.features.deployments.uplink.websocket_tls import JOIN, Streams, upgrade
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.net.tls import relax_x509_checks
 from vgd_kernel.services.cluster.mesh_config import join_address
 from vgd_kernel.system.tasks import awake_timeout, cancel_and_wait
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.net.tls import relax_x509_checks
 
 DIRECT_LIMIT_S = 2.5
 """Time for a direct connection before the environment's proxy is tried."""

@@ -20,9 +20,9 @@ from vgd_kernel.features.deployments.wires.lane import when_all
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
 from vgd_kernel.model.errors import ExpressionError, MessageError
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.values.paths import getter
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.values.paths import getter
 
 Call = Callable[[], None]
 

@@ -40,9 +40,9 @@ from vgd_kernel.features.deployments.wires.wire import Pack, Wire
 from vgd_kernel.model.document.queue_limits import QueuePolicy
 from vgd_kernel.model.errors import ThrownError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services.message_serialization import Packer, Parcel, Unpacker, join
 from vgd_kernel.services.tables.arrow import knows_arrow
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse, StreamedBody
 
 if TYPE_CHECKING:
     import zmq

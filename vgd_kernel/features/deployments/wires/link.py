@@ -18,8 +18,8 @@ from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED
 from vgd_kernel.features.deployments.wires.frames import Answer, Welcome, read_by_sender
 from vgd_kernel.features.deployments.wires.outlet_events import Connected, Disconnected
 from vgd_kernel.features.deployments.wires.sockets import LoopSocket, dial, redial, watch
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import host_of
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     import zmq

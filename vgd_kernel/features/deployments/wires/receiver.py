@@ -20,9 +20,9 @@ from vgd_kernel.features.deployments.wires.inlet import (
     Take,
 )
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.net.http import Body, HttpRequest, HttpResponse, StreamedBody
 from vgd_kernel.services.message_serialization import Unpacker
 from vgd_kernel.services.tables.arrow import knows_arrow
+from vgd_kernel.toolkit.net.http import Body, HttpRequest, HttpResponse, StreamedBody
 
 logger = logging.getLogger(__name__)
 

@@ -43,14 +43,14 @@ from vgd_kernel.features.deployments.wires.outlet_events import Loss
 from vgd_kernel.features.deployments.wires.receiver import Delivery, Receiver
 from vgd_kernel.features.deployments.wires.wire import Wire
 from vgd_kernel.model.context import Send
-from vgd_kernel.model.distribution.wires import OnError, PoisonError, Wires
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import SENDER, Message, clone
-from vgd_kernel.model.net.mqtt import MqttConnector
-from vgd_kernel.model.python.libraries import install_command
-from vgd_kernel.model.telemetry.faults import Fault
-from vgd_kernel.model.telemetry.tracing import TRACE_KEY
 from vgd_kernel.services.message_serialization import Incomplete
+from vgd_kernel.toolkit.distribution.wires import OnError, PoisonError, Wires
+from vgd_kernel.toolkit.net.mqtt import MqttConnector
+from vgd_kernel.toolkit.python.libraries import install_command
+from vgd_kernel.toolkit.telemetry.faults import Fault
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_KEY
 
 SHORT_QUEUE = 2000
 """A backlog enters a run while its queue is shorter than this: every checkpoint stores it."""
@@ -85,7 +85,7 @@ class _Destination:
 
 
 class RunWires:
-    """The wires of one run; implements `vgd_kernel.model.distribution.wires.Wires`.
+    """The wires of one run; implements `vgd_kernel.toolkit.distribution.wires.Wires`.
 
     Attributes:
         acknowledges_end_to_end: A batch is acknowledged only after the next workers have handled

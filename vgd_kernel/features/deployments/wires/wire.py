@@ -9,10 +9,10 @@ from collections.abc import Callable, Sequence
 from vgd_kernel.features.deployments.wires.lane import Lane, when_all
 from vgd_kernel.features.deployments.wires.link import Peer, PeerLink
 from vgd_kernel.features.deployments.wires.outlet_events import Loss
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.values.paths import getter
 from vgd_kernel.services.message_serialization import Parcel
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.values.paths import getter
 
 TO_ALL = "*"
 """A pseudo key that sends each message to every receiving replica."""

@@ -9,14 +9,14 @@ from collections.abc import Callable
 from typing import Any
 
 from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND
-from vgd_kernel.model.telemetry.events import (
+from vgd_kernel.services.typed_json import exact_parts, without_exact
+from vgd_kernel.toolkit.telemetry.events import (
     DebugMessage,
     Event,
     LogRecord,
     StatusChanged,
     to_records,
 )
-from vgd_kernel.services.typed_json import exact_parts, without_exact
 
 BUFFERED_RECORDS = 2000
 """The records that a worker buffers for a disconnected server; as many as the store retains."""

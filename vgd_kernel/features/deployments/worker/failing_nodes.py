@@ -14,8 +14,8 @@ from dataclasses import dataclass
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.faults import Fault
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.faults import Fault
 
 MIN_MESSAGES = 5
 

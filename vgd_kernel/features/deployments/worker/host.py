@@ -33,13 +33,13 @@ from vgd_kernel.model.document.wiring import STRUCTURAL_TYPES
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.net.http import HttpServer
-from vgd_kernel.model.python.environment import PythonEnvironments
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.confinement import TRUSTED, Policy
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.python.environment import PythonEnvironments
+from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
+from vgd_kernel.toolkit.security.redaction import conceal
 
 if TYPE_CHECKING:
     from vgd_kernel.features.environments.prepared import Prepared

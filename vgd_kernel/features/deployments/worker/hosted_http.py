@@ -15,7 +15,6 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.cluster.addresses import overlap
 from vgd_kernel.services.network.http_server import (
     FlowHttpServer,
@@ -28,6 +27,7 @@ from vgd_kernel.services.network.port_holders import Holder, Role
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.tunnel import refuse
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
 
 RETRY_S = 1.0
 """How often a worker retries a port that is in use."""

@@ -25,11 +25,11 @@ from vgd_kernel.model.errors import FlowInvalidError, Problem, UnknownNodeError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import Message
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.telemetry.events import LogRecord
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import Json
+from vgd_kernel.toolkit.telemetry.events import LogRecord
 
 PushFrame = Callable[[dict[str, Any]], None]
 

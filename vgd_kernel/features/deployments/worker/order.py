@@ -8,8 +8,8 @@ from typing import Any
 
 from vgd_kernel.features.deployments.store.state import StateKey
 from vgd_kernel.features.deployments.worker.hosted_wires import UNWIRED
-from vgd_kernel.model.distribution.placement import WhenAlone
 from vgd_kernel.model.flow import Entry
+from vgd_kernel.toolkit.distribution.placement import WhenAlone
 
 
 @dataclass(frozen=True, slots=True)

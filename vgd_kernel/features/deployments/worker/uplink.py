@@ -25,12 +25,12 @@ from vgd_kernel.features.deployments.uplink.dialer import dial_any, is_url, pref
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, PACES, STANDARD
 from vgd_kernel.features.deployments.uplink.multiplexer import LINK, NOTICE, WIRES, Multiplexer
 from vgd_kernel.features.deployments.uplink.websocket_tls import UPLINK, Streams
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.mesh_config import split_address
 from vgd_kernel.services.security.handshake_errors import tls_reason
 from vgd_kernel.system.http import LOOPBACK
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import TaskSet, awake_timeout, cancel_and_wait
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.wires import Exchange

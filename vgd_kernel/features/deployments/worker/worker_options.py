@@ -14,12 +14,12 @@ from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
 from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
 from vgd_kernel.services.cluster.mesh_config import MeshSettings
 from vgd_kernel.services.security.handshake_errors import JOIN
 from vgd_kernel.services.telemetry.config import TelemetrySettings
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.uplink.dialer import Proxy

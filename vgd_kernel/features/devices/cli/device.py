@@ -14,8 +14,8 @@ from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import say, visible
 from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.sizes import size_text
-from vgd_kernel.model.units.times import format_duration
+from vgd_kernel.toolkit.units.sizes import size_text
+from vgd_kernel.toolkit.units.times import format_duration
 
 _ADDED = {part.VERB: part for part in parts("cli.device_verb")}
 _VERBS = {

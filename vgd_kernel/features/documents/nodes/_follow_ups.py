@@ -8,8 +8,8 @@ from vgd_kernel.features.documents.vectors.terms import STOP_WORDS, UNSPACED_RUN
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.llm.sessions import Sessions, session_of
-from vgd_kernel.model.runtime.platform_context import observer_context
+from vgd_kernel.toolkit.llm.sessions import Sessions, session_of
+from vgd_kernel.toolkit.runtime.platform_context import observer_context
 
 MAX_TOPIC_CHARS, MAX_ANSWER_CHARS = 300, 120
 MAX_CONTENT_WORDS = 3

@@ -26,9 +26,9 @@ from vgd_kernel.features.documents.nodes._specs import DEFAULT_FILE
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.folders import FlowFolder, absolute_file, default_file, folder_of
-from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import Workplace, Workplaces
+from vgd_kernel.toolkit.runtime.folders import FlowFolder, absolute_file, default_file, folder_of
+from vgd_kernel.toolkit.security.guard import Reach, guard_of
 
 ResultT = TypeVar("ResultT")
 

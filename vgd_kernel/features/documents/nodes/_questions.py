@@ -9,7 +9,7 @@ from typing import Any
 from vgd_kernel.model import Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_CHARACTERS = 20_000
 

@@ -15,9 +15,9 @@ from vgd_kernel.features.documents.nodes._specs import COLOR
 from vgd_kernel.model import Context, Label, NodeSpec, code_field, text_field
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.runtime.folders import NO_FOLDER, FlowFolder, folder_of
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, FlowFolder, folder_of
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach
 
 
 class EmbeddingModel(NodeWithCredentials):

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_OPEN = 64
 """The limit of incomplete runs; a run with a failed question never completes."""

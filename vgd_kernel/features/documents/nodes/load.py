@@ -23,9 +23,9 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, c
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.folders import Input, absolute_file, inputs_named
-from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.runtime.folders import Input, absolute_file, inputs_named
+from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_LOGGED = 20
 """The limit of skipped files that are logged per folder; the message lists all."""

@@ -32,8 +32,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_PASSAGES = 1000
 BATCH = 8

@@ -48,7 +48,7 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_QUESTIONS = 10_000
 MAX_REWRITTEN_CHARS = 1000

@@ -29,8 +29,8 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.form import Browse
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.runtime.folders import Input, absolute_file, inputs_named
-from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.toolkit.runtime.folders import Input, absolute_file, inputs_named
+from vgd_kernel.toolkit.security.guard import guard_of
 
 COUNTS = ("added", "updated", "unchanged", "removed", "embedded")
 MAX_OPEN = 64

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import httpx
 
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
 from vgd_kernel.system.http import httpx_tls, limited
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 TIMEOUT_S = 60.0
 

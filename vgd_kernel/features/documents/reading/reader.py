@@ -19,11 +19,11 @@ from vgd_kernel.features.documents.reading import pages, tables, text_formats
 from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.notation import write_scripts
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.libraries import install_command
-from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.system.encodings import detect_encoding, marked_encoding
+from vgd_kernel.toolkit.python.libraries import install_command
+from vgd_kernel.toolkit.security.confinement import SandboxError
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_BYTES = 100 * 2**20
 MAX_FILES = 100_000

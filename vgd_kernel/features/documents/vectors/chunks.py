@@ -11,7 +11,7 @@ from numpy.typing import NDArray
 
 from vgd_kernel.features.documents.model import Document, searchable
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_DIMENSIONS = 8192
 """The limit of ``vec0``."""

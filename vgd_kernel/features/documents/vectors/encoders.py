@@ -27,7 +27,7 @@ from vgd_kernel.engine.lifecycle.gc_control import trim_memory
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.thread_limits import one_core
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_TOKENS = 512
 """BERT's maximum sequence length; the rest of a text is ignored."""

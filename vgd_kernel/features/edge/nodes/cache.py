@@ -25,12 +25,12 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.js.values import to_json_text, truthy
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.guard import Reach
-from vgd_kernel.model.values.typed_inputs import compile_input
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
+from vgd_kernel.toolkit.js.values import to_json_text, truthy
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.guard import Reach
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 
 class Cache(Node):

@@ -14,18 +14,18 @@ from pydantic import Field
 from vgd_kernel.features.edge.model import EdgeFiles, Queue, Stored
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, Timer, text_field
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.distribution.wires import WIRE_OUT, Wires
 from vgd_kernel.model.errors import PlatformError, QueueFullError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.js.values import truthy
-from vgd_kernel.model.runtime.buffering import Release
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.runtime.receipts import Receipt, Route, route_behind
-from vgd_kernel.model.security.guard import Reach
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.nodes.storage._threaded_file import ThreadedFile
 from vgd_kernel.system.retry import backoff_s
+from vgd_kernel.toolkit.distribution.wires import WIRE_OUT, Wires
+from vgd_kernel.toolkit.js.values import truthy
+from vgd_kernel.toolkit.runtime.buffering import Release
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.receipts import Receipt, Route, route_behind
+from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_UNWRITTEN = 2000
 """The flow's sources pause when more messages than this are waiting to be written."""

@@ -6,7 +6,7 @@ from pathlib import PureWindowsPath
 from pydantic import Field, field_validator
 
 from vgd_kernel.model import Context, Node, NodeSpec
-from vgd_kernel.model.python.environment import ENVIRONMENT_TYPE, installation_of
+from vgd_kernel.toolkit.python.environment import ENVIRONMENT_TYPE, installation_of
 
 
 class PythonEnvironment(Node):

@@ -12,7 +12,7 @@ from vgd_kernel.cli.remote import print_rows, server, take_json
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.features.healing.incidents import REMEDIES
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.units.times import local_time
+from vgd_kernel.toolkit.units.times import local_time
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

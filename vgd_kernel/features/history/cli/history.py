@@ -14,7 +14,7 @@ from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.history.rows import comparison_row, last_run, node_row
 from vgd_kernel.features.jobs.cli.progress import add_yes, confirm_retry, watch_run
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.values.serialize import to_jsonable, to_line
+from vgd_kernel.toolkit.values.serialize import to_jsonable, to_line
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

@@ -11,7 +11,7 @@ from vgd_kernel.features.jobs.cli.progress import watch_run
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.features.jobs.notebook.job_runs import ShownRun
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.times import Duration, to_seconds
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 
 class JobHistory(BaseJob):

@@ -13,7 +13,7 @@ from vgd_kernel.features.hub.releases import ReleaseTable, digest_of
 from vgd_kernel.features.hub.routes.item_code import Part, parts_of
 from vgd_kernel.features.hub.routes.plain_secrets import requested_item
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.security.hidden_values import hidden_values
+from vgd_kernel.toolkit.security.hidden_values import hidden_values
 
 
 class ReleaseBody(Body):

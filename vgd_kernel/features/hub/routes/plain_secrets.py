@@ -26,11 +26,11 @@ from vgd_kernel.model.document.file_style import FileStyle
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.hidden_values import hidden_values, likely_secrets
-from vgd_kernel.model.security.literal_secrets import with_values
 from vgd_kernel.services.secrets.intake import Intake
 from vgd_kernel.services.shared_files import wait_until_shared
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.toolkit.security.hidden_values import hidden_values, likely_secrets
+from vgd_kernel.toolkit.security.literal_secrets import with_values
 
 
 async def requested_item(handler: VGDHandler, action: str) -> tuple[str, str]:

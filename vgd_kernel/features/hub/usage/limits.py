@@ -14,8 +14,8 @@ from typing import Annotated, Any
 from pydantic import BaseModel, BeforeValidator, ConfigDict, Field, ValidationError
 
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.units.sizes import read_size, size_text
 from vgd_kernel.system.files import locked, write_private
+from vgd_kernel.toolkit.units.sizes import read_size, size_text
 
 FILE = "limits.json"
 

@@ -9,7 +9,7 @@ from datetime import date, timedelta
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.hub.usage.limits import RESOURCES, amount_text
-from vgd_kernel.model.units.times import format_duration
+from vgd_kernel.toolkit.units.times import format_duration
 
 if TYPE_CHECKING:
     import plotly.graph_objects as go

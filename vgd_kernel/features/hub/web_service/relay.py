@@ -34,12 +34,12 @@ from vgd_kernel.features.hub.web_service.owners import RUNS, HubUser, Owners
 from vgd_kernel.features.jobs.mail import MAX_BYTES, Mail, MailBody, Rejection, send_by_smtp
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.secrets.config import SecretSettings
 from vgd_kernel.services.secrets.vault_api import VaultApi
 from vgd_kernel.services.states.origin import name_of_state
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.http import RateLimiter
+from vgd_kernel.toolkit.security.confinement import listed
 
 MAX_RECIPIENTS = 100
 """The limit per email, which every mail server accepts (RFC 5321, 4.5.3.1.8)."""

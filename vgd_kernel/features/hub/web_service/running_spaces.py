@@ -23,12 +23,12 @@ from vgd_kernel.features.hub.web_service.owners import HubUser, Owners
 from vgd_kernel.features.hub.web_service.relay import Relay
 from vgd_kernel.features.hub.web_service.space_pods import SpacePod, SpacePods
 from vgd_kernel.model.errors import PlatformError, VgdError
-from vgd_kernel.model.security.confinement import listed
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.settings import Settings
 from vgd_kernel.system.tasks import cancel_and_wait, every
+from vgd_kernel.toolkit.security.confinement import listed
 
 logger = logging.getLogger("vgd_server.hub.running_spaces")  # logging configurations name it
 

@@ -39,19 +39,19 @@ from vgd_kernel.features.jobs.running.results import add_result, read_results, u
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.errors import group_by_package
-from vgd_kernel.model.llm.tools import shortened
-from vgd_kernel.model.python.environment import PythonEnvironments
-from vgd_kernel.model.runtime.append_log import AppendLog, add_warning
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
-from vgd_kernel.model.values.serialize import to_jsonable
-from vgd_kernel.model.values.table_values import with_row_labels
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.settings import read_settings, whole_environment
 from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
+from vgd_kernel.toolkit.llm.tools import shortened
+from vgd_kernel.toolkit.python.environment import PythonEnvironments
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, add_warning
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
+from vgd_kernel.toolkit.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.table_values import with_row_labels
 
 _LABELED_CHARS = 2_000
 

@@ -8,8 +8,8 @@ from vgd_kernel.app import check_flow
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.model import FlowDocument, installed
-from vgd_kernel.model.convert.from_notebook import flow_of
 from vgd_kernel.model.errors import FlowSyntaxError
+from vgd_kernel.toolkit.convert.from_notebook import flow_of
 
 NAME = "import"
 HELP = "convert a notebook to a flow: tagged cells become nodes, wired by their variables"

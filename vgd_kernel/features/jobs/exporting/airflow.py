@@ -22,7 +22,7 @@ from vgd_kernel.features.jobs.exporting.workflow import (
 )
 from vgd_kernel.features.jobs.model import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
-from vgd_kernel.model.units.times import exact_duration
+from vgd_kernel.toolkit.units.times import exact_duration
 
 _RESERVED = frozenset({
     *keyword.kwlist, "dag", "get_current_context", "parameters", "params",

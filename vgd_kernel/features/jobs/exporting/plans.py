@@ -21,7 +21,9 @@ from vgd_kernel.features.jobs.model import (
 )
 from vgd_kernel.model.errors import wanted
 from vgd_kernel.model.fields import has_environment, number
-from vgd_kernel.model.units.cron import (
+from vgd_kernel.nodes.common.inject import Inject
+from vgd_kernel.services.local_zone import with_zone
+from vgd_kernel.toolkit.units.cron import (
     DAY,
     HOUR,
     MINUTE,
@@ -31,8 +33,6 @@ from vgd_kernel.model.units.cron import (
     Days,
     read_cron,
 )
-from vgd_kernel.nodes.common.inject import Inject
-from vgd_kernel.services.local_zone import with_zone
 
 _CARRIED = frozenset({
     "at_once", "catch_up", "kernel", "name", "parameters", "paused", "retries", "target",

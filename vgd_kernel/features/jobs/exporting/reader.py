@@ -29,11 +29,11 @@ from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.document.wiring import is_structural, links_of, wires_of
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.values import to_text
 from vgd_kernel.model.registry import mention
-from vgd_kernel.model.values.paths import parse_message_path
-from vgd_kernel.model.values.typed_inputs import constant_input, parse_json, with_exact_integer
 from vgd_kernel.nodes.common.inject import Inject
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.values.paths import parse_message_path
+from vgd_kernel.toolkit.values.typed_inputs import constant_input, parse_json, with_exact_integer
 
 Config = TypeVar("Config", bound=BaseModel)
 

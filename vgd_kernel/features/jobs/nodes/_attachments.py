@@ -13,9 +13,9 @@ from vgd_kernel.features.jobs.report_attachments import file_stem
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.libraries import import_failure
-from vgd_kernel.model.runtime.folders import absolute_file
 from vgd_kernel.system.live_files import open_content
+from vgd_kernel.toolkit.python.libraries import import_failure
+from vgd_kernel.toolkit.runtime.folders import absolute_file
 
 
 def of_payload(msg: Message, title: str, stem: str, suffix: str, ctx: Context) -> list[Attachment]:

@@ -18,9 +18,15 @@ from typing import Any
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.message import RUN_IDS, SENDER
-from vgd_kernel.model.runtime.branches import Branch, Upstream, is_step, leading_to, merge_messages
-from vgd_kernel.model.runtime.branches import branches_of as find_branches
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.branches import (
+    Branch,
+    Upstream,
+    is_step,
+    leading_to,
+    merge_messages,
+)
+from vgd_kernel.toolkit.runtime.branches import branches_of as find_branches
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 MAX_WAITING = 1000
 """Maximum incomplete rounds; the oldest is dropped, since a branch may have failed."""

@@ -18,9 +18,9 @@ from vgd_kernel.model.errors import ExpressionError, PlatformError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.model.message import RUN_IDS, UNDEFINED
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, StepMemory
-from vgd_kernel.model.values.typed_inputs import compile_input, parse_json, with_exact_integer
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.typed_inputs import compile_input, parse_json, with_exact_integer
 
 Perform = Callable[[Message, dict[str, Any]], Awaitable[NotebookResult]]
 """Runs a step, given the message and the values that are available by name."""

@@ -10,10 +10,10 @@ from pydantic import AfterValidator, ValidationInfo
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.js.mustache import compile_template
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.model.node import TOLERANT
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.js.mustache import compile_template
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 TABLE_ROWS = 20
 """Rows that a table has when it is written as text."""

@@ -25,12 +25,12 @@ from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import RUN_IDS
-from vgd_kernel.model.runtime.branches import leading_to
-from vgd_kernel.model.runtime.folders import Input, folder_of, inputs_named
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.guard import Reach, guard_of
 from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRunner, StepRun
 from vgd_kernel.system.live_files import file_digest, write_ahead_log
+from vgd_kernel.toolkit.runtime.branches import leading_to
+from vgd_kernel.toolkit.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.guard import Reach, guard_of
 
 _WRITERS = ("write table", "file")
 """Node types that may compute a file's name, which they pass on in ``msg.filename``."""

@@ -15,9 +15,9 @@ from vgd_kernel.features.jobs.nodes._text import Template, as_text, renderer
 from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, code_field, text_field
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, guard_of
+from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, guard_of
 
 _SEPARATOR = re.compile(r"[\s,]+(?=[A-Za-z0-9]+://)")
 _UNKNOWN_HOSTS = "uses a service whose hosts cannot be checked"

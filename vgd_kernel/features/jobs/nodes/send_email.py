@@ -16,13 +16,13 @@ from vgd_kernel.model import Context, Label, Message, NodeSpec, Receive, code_fi
 from vgd_kernel.model.errors import FlowError, PeerError, VgdError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import Browse, hint
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.runtime.append_log import warn_of_repeat
-from vgd_kernel.model.runtime.folders import Input, inputs_named
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, guard_of
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.runtime.append_log import warn_of_repeat
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, guard_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.mail import Mail, Rejection

@@ -20,10 +20,10 @@ from vgd_kernel.features.jobs.notebook.job_runs import (
     table,
 )
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.units.times import Duration, to_seconds
 from vgd_kernel.notebook.cards import STATE, card
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.client import Client
+from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -15,16 +15,16 @@ from vgd_kernel.features.jobs.notebook.generated_files import (
     scheduled_file,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
-from vgd_kernel.model.convert.from_notebook import flow_of
 from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere
 from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.system.files import write_atomic
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.convert.from_notebook import flow_of
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.jobs.exporting import Workflow

@@ -16,12 +16,12 @@ from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
 from vgd_kernel.features.jobs.notebook.submission import Submission
-from vgd_kernel.model.builder.names import did_you_mean, nearest
 from vgd_kernel.model.errors import FlowError, ServerError
-from vgd_kernel.model.units.times import to_number
 from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.base_client import request_value
 from vgd_kernel.services.local_zone import moment_in
+from vgd_kernel.toolkit.builder.names import did_you_mean, nearest
+from vgd_kernel.toolkit.units.times import to_number
 
 if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedJob

@@ -10,8 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE, add_result
-from vgd_kernel.model.runtime.append_log import add_warning
-from vgd_kernel.model.values.serialize import to_jsonable, to_unredacted
+from vgd_kernel.toolkit.runtime.append_log import add_warning
+from vgd_kernel.toolkit.values.serialize import to_jsonable, to_unredacted
 
 
 def result(name: str, value: Any) -> None:

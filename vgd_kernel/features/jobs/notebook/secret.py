@@ -9,8 +9,8 @@ from vgd_kernel.app import secret_store
 from vgd_kernel.features.jobs.running.folder import NO_SECRETS_IN_SANDBOX, SECRETS_VARIABLE
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.settings import whole_environment
+from vgd_kernel.toolkit.security.redaction import conceal
 
 
 def secret(name: str) -> str:

@@ -20,7 +20,7 @@ from vgd_kernel.features.jobs.run_report import RunReport, report_url
 from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.security.hidden_values import DATA
+from vgd_kernel.toolkit.security.hidden_values import DATA
 
 FORMATS = ("page", "html", "pdf", "link")
 

@@ -8,8 +8,8 @@ from vgd_server.base import MAX_WAIT_S, Body, BodyError, VGDHandler
 
 from vgd_kernel.features.jobs.routes.jobs import answer
 from vgd_kernel.features.jobs.service import Schedule
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.telemetry.tracing import TraceContext
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.telemetry.tracing import TraceContext
 
 MAX_DAYS = 370
 """Maximum timestamps in one request: a little more than a year of days."""

@@ -20,11 +20,11 @@ from vgd_kernel.model.document.step_settings import stored_step_settings
 from vgd_kernel.model.document.wiring import reachable, wires_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.node import BUILTIN_MODULES, Node, config_references
-from vgd_kernel.model.python.environment import declarations, python_sources
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.repetition import only_computes
-from vgd_kernel.model.security.secret_stripping import without_secrets
 from vgd_kernel.system.live_files import is_side_file, write_ahead_log
+from vgd_kernel.toolkit.python.environment import declarations, python_sources
+from vgd_kernel.toolkit.runtime.repetition import only_computes
+from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 _COSMETIC = frozenset({"x", "y", "w", "h", "g", "l", "z", "wires", "name", "info", "icon"})
 _MAX_FILES = 200

@@ -29,12 +29,12 @@ from vgd_kernel.features.jobs.run_history.records import (
 )
 from vgd_kernel.features.jobs.run_history.values import digest_of, encode, pack
 from vgd_kernel.model.errors import BadRows
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.telemetry.events import StatusChanged, shown_status
-from vgd_kernel.model.values.deferred import Deferred
-from vgd_kernel.model.values.row_numbers import jumps_of, row_number
-from vgd_kernel.model.values.serialize import to_jsonable, to_line
 from vgd_kernel.services.inspection.snapshots import Snapshot
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.telemetry.events import StatusChanged, shown_status
+from vgd_kernel.toolkit.values.deferred import Deferred
+from vgd_kernel.toolkit.values.row_numbers import jumps_of, row_number
+from vgd_kernel.toolkit.values.serialize import to_jsonable, to_line
 
 Json = dict[str, Any]
 

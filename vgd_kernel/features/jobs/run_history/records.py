@@ -20,10 +20,10 @@ from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.run import Run
 from vgd_kernel.model.errors import BadRows, VgdError
 from vgd_kernel.model.message import SENDER, Message
-from vgd_kernel.model.telemetry.events import Displayed, Event, LogRecord
-from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
 from vgd_kernel.services.inspection.recorder import NO_WIRE, Recorder, Tap
 from vgd_kernel.services.inspection.snapshots import RecordedMessage, Snapshot
+from vgd_kernel.toolkit.telemetry.events import Displayed, Event, LogRecord
+from vgd_kernel.toolkit.values.deferred import NOT_STORED, is_deferred
 
 MAX_MESSAGES = 1000
 """The maximum number of messages per input and output, and of failed messages per node."""

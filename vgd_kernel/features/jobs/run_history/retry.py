@@ -30,10 +30,10 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import SENDER, clone
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.literal_secrets import references_in, replace_references
-from vgd_kernel.model.values.deferred import NOT_STORED
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.services.secrets.intake import VALUE
+from vgd_kernel.toolkit.security.literal_secrets import references_in, replace_references
+from vgd_kernel.toolkit.values.deferred import NOT_STORED
 
 Json = dict[str, Any]
 

@@ -11,13 +11,13 @@ from vgd_kernel.features.jobs.run_history.records import SMALL_BYTES
 from vgd_kernel.model.document.pins import is_per_call
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.security.redaction import REDACTED, redact
-from vgd_kernel.model.telemetry.tracing import TRACE_KEY
-from vgd_kernel.model.values.deferred import NOT_STORED, is_deferred
-from vgd_kernel.model.values.serialize import MAX_DEPTH, from_jsonable, to_jsonable
 from vgd_kernel.services import lossless
 from vgd_kernel.services.inspection.snapshots import Snapshot
 from vgd_kernel.services.typed_json import MARK
+from vgd_kernel.toolkit.security.redaction import REDACTED, redact
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_KEY
+from vgd_kernel.toolkit.values.deferred import NOT_STORED, is_deferred
+from vgd_kernel.toolkit.values.serialize import MAX_DEPTH, from_jsonable, to_jsonable
 
 MAX_UNPACKED_BYTES = 1_500_000_000
 """The most that one stored value may unpack to."""

@@ -34,10 +34,10 @@ from vgd_kernel.features.jobs.run_history.stored import (
 from vgd_kernel.features.jobs.run_history.values import HistoryError, encode, pack
 from vgd_kernel.model.document.history_limits import HistoryLimits, history_limits
 from vgd_kernel.model.flow import FlowDocument
-from vgd_kernel.model.llm.questions import DURABLE_PREFIX
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.toolkit.llm.questions import DURABLE_PREFIX
 
 logger = logging.getLogger(__name__)
 

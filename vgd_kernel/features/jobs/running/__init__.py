@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any, Protocol, runtime_checkable
 
 if TYPE_CHECKING:  # notebooks that record a result import this package
     from vgd_kernel.features.jobs.model import Progress
-    from vgd_kernel.model.distribution.placement import Placement
+    from vgd_kernel.toolkit.distribution.placement import Placement
 
 OnProgress = Callable[["Progress"], None]
 

@@ -24,12 +24,12 @@ from typing import Any
 from vgd_kernel.features.jobs.running.folder import RUNS, USED
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.system.files import atomic_writer, file_stamp, locked_folder
 from vgd_kernel.system.live_files import file_digest, is_side_file
 from vgd_kernel.system.process import pid_exists
+from vgd_kernel.toolkit.security.guard import Guard
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 _FLOW_MIME = "application/vnd.visualgriddev.flow+json"
 

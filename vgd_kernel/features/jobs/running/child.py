@@ -13,13 +13,13 @@ from typing import Any, NoReturn
 
 from vgd_kernel.features.jobs.running import written
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.model.security.redaction import redact
-from vgd_kernel.model.values.serialize import to_unredacted
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.redacted_output import print_no_secrets
 from vgd_kernel.system.process import BROKEN_PIPE, descendants, kill_all, kill_descendants, runs
 from vgd_kernel.system.selector import wait_for_end_of_input
+from vgd_kernel.toolkit.security.confinement import SandboxError
+from vgd_kernel.toolkit.security.redaction import redact
+from vgd_kernel.toolkit.values.serialize import to_unredacted
 
 
 class ParentChannel:

@@ -31,11 +31,11 @@ from vgd_kernel.features.jobs.running.orders import (
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.process import EXIT_S, despite_cancellation
 from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.cluster.card import ENVIRONMENTS, WorkerCard, describe_labels
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 logger = logging.getLogger(__name__)
 

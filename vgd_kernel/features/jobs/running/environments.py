@@ -21,11 +21,11 @@ from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import OnProgress
 from vgd_kernel.features.jobs.running.orders import Delivery, Order
-from vgd_kernel.model.python.environment import BUILDING, Entries
-from vgd_kernel.model.runtime.folders import FlowFolder
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.settings import read_settings
+from vgd_kernel.toolkit.python.environment import BUILDING, Entries
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
+from vgd_kernel.toolkit.security.confinement import Policy
 
 
 class JobEnvironment:

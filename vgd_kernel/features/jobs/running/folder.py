@@ -11,7 +11,9 @@ from pathlib import Path
 
 from vgd_kernel.features.jobs.running.results import RESULTS
 from vgd_kernel.features.jobs.running.written import WRITTEN
-from vgd_kernel.model.runtime.append_log import (
+from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
+from vgd_kernel.system.process import last_lines
+from vgd_kernel.toolkit.runtime.append_log import (
     UNKNOWN,
     WARNINGS,
     joined_warnings,
@@ -19,8 +21,6 @@ from vgd_kernel.model.runtime.append_log import (
     read_writes,
     store,
 )
-from vgd_kernel.services.run_record import HISTORY, RECORD, read_record
-from vgd_kernel.system.process import last_lines
 
 RUNS = "runs"
 """Name of the folder, beside a target, that holds the folders of its runs."""

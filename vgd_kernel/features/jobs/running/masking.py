@@ -7,7 +7,7 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
-from vgd_kernel.model.security.redaction import REDACTED, SHORTEST, encoded_forms, without
+from vgd_kernel.toolkit.security.redaction import REDACTED, SHORTEST, encoded_forms, without
 
 _CONTENT = ("text", "data", "evalue", "traceback")
 _SHORTEST_WORD = 4

@@ -31,11 +31,11 @@ from vgd_kernel.features.jobs.running.kernel_exit import (
 from vgd_kernel.features.jobs.running.masking import masked, masked_output
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import RESULT_TYPE
-from vgd_kernel.model.security.confinement import Policy, SandboxError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.meter import Meter
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.system.host import HAS_UNIX_SOCKETS
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
+from vgd_kernel.toolkit.security.redaction import conceal
 
 _LAUNCHER = "vgd_kernel.features.jobs.kernel_launcher"
 

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.features.jobs.running.parameters import TYPES, Parameter, TargetError
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""

@@ -22,10 +22,10 @@ from vgd_kernel.features.jobs.running.notebook_parameters import (
 )
 from vgd_kernel.features.jobs.running.parameters import TargetError, due_source, object_source
 from vgd_kernel.features.jobs.running.results import notebook_results
-from vgd_kernel.model.security.confinement import Policy, SandboxError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.confinement.meter import memory_error
 from vgd_kernel.system.patches import defer_iri_grammar
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
+from vgd_kernel.toolkit.security.redaction import conceal
 
 _COLOURS = re.compile(r"\x1b\[[\d;]*m")
 _ARROW = re.compile(r"^-+> (\d+) (.*)$", re.MULTILINE)

@@ -51,9 +51,6 @@ from vgd_kernel.features.jobs.running.parameters import (
 )
 from vgd_kernel.features.jobs.running.results import add_result, masked_names
 from vgd_kernel.features.jobs.running.targets import undeclared
-from vgd_kernel.model.runtime.append_log import WARNINGS, add_warning
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
-from vgd_kernel.model.security.redaction import redact
 from vgd_kernel.model.services import (
     DUE_PARAMETER_VARIABLE,
     DUE_TIME_VARIABLE,
@@ -62,6 +59,9 @@ from vgd_kernel.model.services import (
 )
 from vgd_kernel.services.run_record import APPENDS_VARIABLE, FOLDER_VARIABLE
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.runtime.append_log import WARNINGS, add_warning
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.security.redaction import redact
 
 
 class Notebooks:

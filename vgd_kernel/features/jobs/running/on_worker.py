@@ -23,9 +23,9 @@ from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Delivery, Order
 from vgd_kernel.features.jobs.running.runner import Runner
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.runtime.append_log import UNKNOWN, last_attempt
 from vgd_kernel.services.run_record import read_record
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
+from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, last_attempt
 
 POLL_S = 0.5
 """Polling interval for cancellation, because Dask does not interrupt a running task."""

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 TYPES: dict[str, type] = {
     "bool": bool, "int": int, "float": float, "str": str, "list": list, "dict": dict,

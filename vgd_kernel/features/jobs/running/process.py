@@ -18,12 +18,12 @@ from vgd_kernel.features.jobs.model import Progress
 from vgd_kernel.features.jobs.running import OnProgress
 from vgd_kernel.features.jobs.running.folder import LOG, last_line
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.model.security.confinement import SandboxError
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.run_record import FOLDER_VARIABLE
 from vgd_kernel.system.process import PIPE, Process, kill_tree, start
 from vgd_kernel.system.selector import wait_for_pipes
+from vgd_kernel.toolkit.security.confinement import SandboxError
+from vgd_kernel.toolkit.security.redaction import conceal
 
 EXIT_S = 2.0
 """Time after the grace period in which a process ends itself; then it is killed from outside."""

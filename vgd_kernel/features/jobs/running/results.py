@@ -5,8 +5,8 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.security.redaction import REDACTED
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.security.redaction import REDACTED
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 RESULT_TYPE = "application/vnd.vgd.result+json"
 """MIME type of a cell's output that records a result: ``{"name": TEXT, "value": JSON}``."""

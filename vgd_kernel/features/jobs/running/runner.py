@@ -39,19 +39,19 @@ from vgd_kernel.features.jobs.running.process import ActiveRun, RunProcessPool, 
 from vgd_kernel.features.jobs.running.results import RESULTS, masked_names
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.python.environment import Entries, declarations
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.runtime.append_log import UNKNOWN, add_warning, store
-from vgd_kernel.model.security.literal_secrets import reference_to
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
-from vgd_kernel.model.telemetry.tracing import TRACE_VARIABLE
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_record, write_record
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.python.environment import Entries, declarations
+from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, add_warning, store
+from vgd_kernel.toolkit.security.literal_secrets import reference_to
+from vgd_kernel.toolkit.security.redaction import conceal
+from vgd_kernel.toolkit.telemetry.tracing import TRACE_VARIABLE
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 NOTEBOOK_COMMAND = (
     sys.executable, "-P", "-m", "vgd_kernel.features.jobs.running.notebook_process",

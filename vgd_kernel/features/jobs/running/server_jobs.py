@@ -14,11 +14,11 @@ from vgd_kernel.features.jobs.notebook_secrets import RESULTS_PLACE
 from vgd_kernel.features.jobs.running.results import masked_names
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.security.redaction import conceal
 from vgd_kernel.model.services import NotebookResult
 from vgd_kernel.services.run_record import FOLDER_VARIABLE, read_record
 from vgd_kernel.services.secrets import SecretStore
 from vgd_kernel.settings import read_settings, secrets_folder
+from vgd_kernel.toolkit.security.redaction import conceal
 
 if TYPE_CHECKING:
     from vgd_kernel.services.client import Client

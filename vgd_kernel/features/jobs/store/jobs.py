@@ -12,8 +12,8 @@ from dataclasses import dataclass
 
 from vgd_kernel.features.jobs.model import Job, JobRun
 from vgd_kernel.features.jobs.store.runs import insert_run
-from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
 
 Marks = Mapping[str, tuple[int, int]]
 """Path of a file to its time of change in nanoseconds and its size in bytes."""

@@ -67,8 +67,8 @@ async def _operate(arguments: argparse.Namespace, template: dict[str, Any]) -> N
     from vgd_kernel.features.kubernetes.operator.fetcher import Fetcher
     from vgd_kernel.features.kubernetes.operator.platform import Platform
     from vgd_kernel.features.kubernetes.operator.reconciler import OperatorContext
-    from vgd_kernel.model.security.confinement import listed
     from vgd_kernel.settings import process_environment, whole_environment
+    from vgd_kernel.toolkit.security.confinement import listed
 
     url, token = (whole_environment().get(key) for key in ("VGD_SERVER_URL", "VGD_SERVER_TOKEN"))
     if not url or not token:

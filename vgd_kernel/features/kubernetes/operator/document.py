@@ -29,14 +29,14 @@ from vgd_kernel.features.kubernetes.operator.spec import (
     ResourceError,
     SecretUse,
 )
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.document.expand import MAX_PORTS
 from vgd_kernel.model.document.wiring import is_structural
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries, parse_entries
 from vgd_kernel.model.registry import has_type, installed
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.secrets.intake import outline
+from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 MAX_DEPTH = 100
 

@@ -31,13 +31,13 @@ from vgd_kernel.features.kubernetes.operator.status import (
     status_after_failure,
     status_of,
 )
-from vgd_kernel.model.distribution.placement import Placement
 from vgd_kernel.model.errors import NodeConfigError, ServerError
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets.intake import outline
 from vgd_kernel.services.security.certificates import key_to_pem, make_request, new_key, to_pem
 from vgd_kernel.system.retry import backoff_s
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 FINALIZER = "visualgriddev.io/deployment"
 

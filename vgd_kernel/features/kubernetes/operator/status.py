@@ -13,7 +13,7 @@ from vgd_kernel.features.deployments.planner import missing_modules
 from vgd_kernel.features.kubernetes.api import Json
 from vgd_kernel.features.kubernetes.operator.document import Needs
 from vgd_kernel.features.kubernetes.operator.manifests import FLOW_LABEL, claim_in, reference_to
-from vgd_kernel.model.telemetry.faults import shown
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 MESSAGE_LENGTH = 1000
 """An event may have 1,024 characters."""

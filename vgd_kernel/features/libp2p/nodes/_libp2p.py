@@ -11,8 +11,8 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.fields import number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.net.mqtt import MqttMessage
 from vgd_kernel.nodes.network._mqtt_values import read_payload, to_payload
+from vgd_kernel.toolkit.net.mqtt import MqttMessage
 
 COLOR = "#C9B8F0"
 TAGS = ("p2p", "peer to peer", "ipfs", "webrtc", "browser")

@@ -12,8 +12,8 @@ from vgd_kernel.features.libp2p.nodes._libp2p import COLOR
 from vgd_kernel.model import Context, NodeSpec, text_field
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 _ROLES = {"server": "Server (query and respond)", "client": "Client (query only)", "off": "Off"}
 

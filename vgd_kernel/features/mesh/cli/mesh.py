@@ -7,7 +7,7 @@ from typing import Any
 
 from vgd_kernel.cli.remote import print_rows, server
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.model.units.times import local_time
+from vgd_kernel.toolkit.units.times import local_time
 
 NAME = "mesh"
 HELP = "show the machines, their links, the leader and network partitions, now or in the past"

@@ -173,7 +173,7 @@ def _humanize(value: float, base: int = 1000) -> str:
 
 
 def _duration(seconds: float) -> str:
-    """Format like Prometheus's ``humanizeDuration``, which differs from `model.units.times`."""
+    """Format like Prometheus's ``humanizeDuration``, which differs from `toolkit.units.times`."""
     if abs(seconds) < 60:
         return f"{_humanize(seconds)}s"
     minutes, second = divmod(int(abs(seconds)), 60)

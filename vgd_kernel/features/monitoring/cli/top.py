@@ -16,7 +16,7 @@ from typing import Any
 from vgd_kernel.cli.remote import server
 from vgd_kernel.cli.terminal import visible
 from vgd_kernel.model.errors import ServerError
-from vgd_kernel.model.units.times import local_time, parse_ago
+from vgd_kernel.toolkit.units.times import local_time, parse_ago
 
 NAME = "top"
 HELP = "show live health and metrics for every flow"

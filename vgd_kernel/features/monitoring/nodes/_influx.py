@@ -14,9 +14,9 @@ from urllib.parse import urlsplit
 from vgd_kernel.features.monitoring.influx import Influx, InfluxError, check
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError, MessageError, RequestError
-from vgd_kernel.model.net.http import HttpAnswer, HttpCall, http_session
-from vgd_kernel.model.runtime.circuits import Circuits
 from vgd_kernel.nodes.network._tls import Material, Tls, client_tls
+from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall, http_session
+from vgd_kernel.toolkit.runtime.circuits import Circuits
 
 COLOR = "#B9C4F2"
 UNITS_NS = {

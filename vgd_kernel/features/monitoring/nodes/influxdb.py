@@ -11,8 +11,8 @@ from vgd_kernel.features.monitoring.influx import Influx, Version
 from vgd_kernel.model import Context, Label, NodeSpec, config_field, text_field
 from vgd_kernel.model.fields import Flag, Text, number
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
 
 _FIRST = {"influxdbVersion": ["1.x"]}
 _LATER = {"influxdbVersion": ["1.8-flux", "2.0", "3", "victoria"]}

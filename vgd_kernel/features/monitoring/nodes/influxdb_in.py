@@ -24,8 +24,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_json_text, to_text, truthy
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.js.values import to_json_text, to_text, truthy
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 
 class InfluxdbIn(Node):

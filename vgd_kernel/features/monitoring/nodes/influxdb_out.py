@@ -20,8 +20,8 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.js.values import to_text
-from vgd_kernel.model.values.well_formed import well_formed
+from vgd_kernel.toolkit.js.values import to_text
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 _UNITS = {"ns": "nanoseconds", "us": "microseconds", "ms": "milliseconds", "s": "seconds"}
 

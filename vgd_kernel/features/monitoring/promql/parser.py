@@ -23,8 +23,8 @@ from vgd_kernel.features.monitoring.promql.syntax import (
     Selector,
     kind_of,
 )
-from vgd_kernel.model.python.patterns import compile_pattern
-from vgd_kernel.model.units.times import parse_duration
+from vgd_kernel.toolkit.python.patterns import compile_pattern
+from vgd_kernel.toolkit.units.times import parse_duration
 
 MAX_CHARACTERS = 10_000
 MAX_TERMS = 100

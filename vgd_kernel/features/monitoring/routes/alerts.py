@@ -10,7 +10,7 @@ from vgd_server.base import Body, VGDHandler
 
 from vgd_kernel.features.audit.extension import Watch
 from vgd_kernel.features.monitoring.alerts import Alerts
-from vgd_kernel.model.units.times import Seconds
+from vgd_kernel.toolkit.units.times import Seconds
 
 MAX_SILENCE_S = 366 * 86_400
 

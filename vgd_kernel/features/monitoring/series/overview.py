@@ -16,8 +16,8 @@ from typing import Any
 
 from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, flow_levels
 from vgd_kernel.features.monitoring.series.store import STEPS_S, Key, SeriesStore, series_key
-from vgd_kernel.model.telemetry.faults import shown
 from vgd_kernel.services.telemetry.snapshot import Snapshot
+from vgd_kernel.toolkit.telemetry.faults import shown
 
 Json = dict[str, Any]
 

@@ -27,11 +27,11 @@ from vgd_kernel.features.monitoring.series.store import (
 )
 from vgd_kernel.features.monitoring.settings import SeriesSettings
 from vgd_kernel.model.errors import PlatformError, RequestError
-from vgd_kernel.model.net.http import HttpSession
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.network.http_client import AiohttpSession
 from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.net.http import HttpSession
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 _ALERT = "MetricsNotExported"
 _VERSIONS: Mapping[str, Version] = {"1": "1.x", "2": "2.0", "3": "3", "victoria": "victoria"}

@@ -16,9 +16,9 @@ from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, html_answer, tagged
 from vgd_kernel.features.nodered.admin.route_table import AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import NotFoundError
-from vgd_kernel.model.net.http import MessageSocket
 from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.net.http import MessageSocket
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.editor.backend import EditorBackend

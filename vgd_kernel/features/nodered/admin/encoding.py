@@ -12,8 +12,9 @@ import math
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.js.kinds import BigInt, ErrorValue, ObjectValue
-from vgd_kernel.model.js.values import (
+from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue, ObjectValue
+from vgd_kernel.toolkit.js.values import (
     is_number,
     number_text,
     to_iso,
@@ -21,9 +22,8 @@ from vgd_kernel.model.js.values import (
     to_text,
     whole,
 )
-from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.net.http import HttpResponse
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.net.http import HttpResponse
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 LENGTH = 1000
 """The limit for string characters and array items, like Node-RED's ``debugMaxLength``."""

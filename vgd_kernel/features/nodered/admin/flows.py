@@ -20,8 +20,8 @@ from vgd_kernel.features.nodered.runtime.single_flow import (
     read_flow,
     remove_flow,
 )
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.network.responses import Answer
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 _KINDS: dict[str, DeployKind] = {"full": "full", "flows": "flows", "nodes": "nodes"}
 

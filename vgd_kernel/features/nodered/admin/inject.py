@@ -7,8 +7,8 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.admin.request import AdminRequest, status_answer
-from vgd_kernel.model.js.values import truthy
 from vgd_kernel.services.network.responses import Answer
+from vgd_kernel.toolkit.js.values import truthy
 
 OWN_PROPERTIES = "__user_inject_props__"
 """Key of a message whose properties an inject node sends in place of its own."""

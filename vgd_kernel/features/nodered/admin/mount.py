@@ -15,7 +15,6 @@ from vgd_kernel.features.nodered.admin.request import LIMIT_BYTES, AdminRequest,
 from vgd_kernel.features.nodered.admin.route_table import METRICS, ROUTES, WELCOME, AdminRoute
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.http import MessageSocket
 from vgd_kernel.services.network.asgi import Serve
 from vgd_kernel.services.network.cors import CorsSettings, with_headers
 from vgd_kernel.services.network.query import parse_query
@@ -23,6 +22,7 @@ from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.responses import Answer, Receive
 from vgd_kernel.services.network.routes import Match, allowed_methods, below, compile_route
 from vgd_kernel.system.http import TooLargeError, read_all
+from vgd_kernel.toolkit.net.http import MessageSocket
 
 logger = logging.getLogger(__name__)
 

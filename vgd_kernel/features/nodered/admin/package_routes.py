@@ -14,7 +14,6 @@ from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
 from vgd_kernel.features.nodered.admin.mount import token_of
 from vgd_kernel.features.nodered.admin.request import AdminRequest
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.layers import Layer
 from vgd_kernel.services.network.query import parse_query
@@ -22,6 +21,7 @@ from vgd_kernel.services.network.requests import read_headers
 from vgd_kernel.services.network.responses import Receive, Send
 from vgd_kernel.services.network.routes import below
 from vgd_kernel.services.network.static_files import StaticFiles
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 _RESOURCE = re.compile(r"/resources/((?:@[^/]+/)?[^/]+)/")
 

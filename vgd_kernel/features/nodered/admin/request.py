@@ -11,10 +11,10 @@ from typing import Any
 
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.values.well_formed import well_formed
 from vgd_kernel.services.json_text import read_json, write_json
 from vgd_kernel.services.network.query import parse_query
 from vgd_kernel.services.network.responses import Answer
+from vgd_kernel.toolkit.values.well_formed import well_formed
 
 LIMIT_BYTES = 200 * 1024 * 1024
 """The body size limit. Node-RED's default ``apiMaxLength`` of 5 MB is too low for big flows."""

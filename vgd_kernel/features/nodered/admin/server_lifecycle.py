@@ -20,12 +20,12 @@ from vgd_kernel.features.nodered.admin.route_table import METRICS, ROUTES
 from vgd_kernel.features.nodered.runtime import Runtime, RuntimeFiles
 from vgd_kernel.features.nodered.settings import LoginFunctions, ServeSettings
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.services.network.webhook_forwarding import Front
+from vgd_kernel.toolkit.net.loopback import is_loopback
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.palette.manager import PaletteManager

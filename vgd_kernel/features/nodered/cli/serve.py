@@ -288,7 +288,7 @@ async def _supervise_platform(
 ) -> None:
     """Supervise the process for jobs and deployments, if Jupyter Server is installed."""
     if importlib.util.find_spec("jupyter_server") is None:
-        from vgd_kernel.model.python.libraries import install_command
+        from vgd_kernel.toolkit.python.libraries import install_command
 
         logging.getLogger(__name__).info(
             "Jupyter Server is not installed, so flows can run but jobs and deployments cannot. "

@@ -21,10 +21,10 @@ def _registry_and_options(setup: Mapping[str, Any]) -> tuple[Registry, RunOption
     from vgd_kernel.engine import RunOptions
     from vgd_kernel.equipment import make_services
     from vgd_kernel.model.registry import installed
-    from vgd_kernel.model.security.confinement import Policy
-    from vgd_kernel.model.security.module_rules import ModuleRules
     from vgd_kernel.model.services import FlowLimits
     from vgd_kernel.settings import Settings, process_environment
+    from vgd_kernel.toolkit.security.confinement import Policy
+    from vgd_kernel.toolkit.security.module_rules import ModuleRules
 
     settings = Settings.model_validate(setup["settings"])
     limits = replace(settings.flows.limits(), module_folder=setup["folder"])

@@ -26,8 +26,6 @@ from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.runtime.folders import FlowFolder, folder_of
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.services.confinement.access import Access, Subject
 from vgd_kernel.services.confinement.grants import SandboxChoice
 from vgd_kernel.services.inspection import Questions, choice_questions
@@ -35,6 +33,8 @@ from vgd_kernel.services.inspection.editor_requests import export_questions
 from vgd_kernel.services.inspection.files import FlowFiles
 from vgd_kernel.services.network.responses import Answer
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.runtime.folders import FlowFolder, folder_of
+from vgd_kernel.toolkit.security.confinement import Policy
 
 _PERMISSIONS = {
     **dict.fromkeys(("flows.get", "editor.picture", "editor.script", "run.http"), "flows.read"),

@@ -16,8 +16,8 @@ from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import entry_name
-from vgd_kernel.model.security.secret_stripping import secrets_of
 from vgd_kernel.services.secrets.intake import marked
+from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 
 
 class DraftSecrets(BaseModel):

@@ -17,10 +17,10 @@ from vgd_kernel.features.nodered.admin.access import UnauthorizedError
 from vgd_kernel.features.nodered.admin.api import AdminApi
 from vgd_kernel.features.nodered.editor.viewer import Viewer
 from vgd_kernel.model.errors import VgdError
-from vgd_kernel.model.net.http import MessageSocket
-from vgd_kernel.model.telemetry.faults import Fault, summarize
 from vgd_kernel.services.json_text import write_json
 from vgd_kernel.system.http import is_own_origin
+from vgd_kernel.toolkit.net.http import MessageSocket
+from vgd_kernel.toolkit.telemetry.faults import Fault, summarize
 
 logger = logging.getLogger(__name__)
 

@@ -12,8 +12,8 @@ from vgd_kernel.engine import Run
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.telemetry.faults import failures
 from vgd_kernel.services.inspection import Inspection
+from vgd_kernel.toolkit.telemetry.faults import failures
 
 REFS_PER_PROCESS = 10**12
 """Each process has this range of ``ref`` values, so a ``ref`` identifies its process."""

@@ -12,7 +12,10 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from vgd_kernel.model.catalog.type_names import FLOW_WIDE
-from vgd_kernel.model.distribution.shared_state import (
+from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
+from vgd_kernel.model.document.wiring import is_node
+from vgd_kernel.model.registry import entry_name, has_type, mention
+from vgd_kernel.toolkit.distribution.shared_state import (
     Entry,
     calls_by_name,
     is_copied,
@@ -20,9 +23,6 @@ from vgd_kernel.model.distribution.shared_state import (
     main_process_reason,
     texts_in,
 )
-from vgd_kernel.model.document.expand import SUBFLOW_PREFIX
-from vgd_kernel.model.document.wiring import is_node
-from vgd_kernel.model.registry import entry_name, has_type, mention
 
 LOOSE = ""
 """A pseudo-tab for entries that are on no tab and that no tab needs. It never moves."""

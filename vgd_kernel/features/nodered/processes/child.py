@@ -18,10 +18,10 @@ from vgd_kernel.features.nodered.processes.values import Value
 from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 
 logger = logging.getLogger(__name__)
 

@@ -21,12 +21,12 @@ from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.features.nodered.processes.values import Changes, Value, park
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 from vgd_kernel.services.contexts.persistence import IDLE_SHARE
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import read_process
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.editor.viewer import Viewer

@@ -16,7 +16,6 @@ from typing import Any
 
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.net.http import AsgiApp, HttpRoute, MessageSocket
 from vgd_kernel.services.network.asgi import Routes
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.services.network.http_server import FlowHttpServer
@@ -30,6 +29,7 @@ from vgd_kernel.services.network.tunnel import (
     serve_tunnel,
 )
 from vgd_kernel.system.http import LOOPBACK
+from vgd_kernel.toolkit.net.http import AsgiApp, HttpRoute, MessageSocket
 
 logger = logging.getLogger(__name__)
 

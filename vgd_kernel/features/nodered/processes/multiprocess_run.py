@@ -27,12 +27,12 @@ from vgd_kernel.model.checks.validation import refuse
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, Problem
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.net.http import HttpServer
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.context_stores import ContextBackend
-from vgd_kernel.model.telemetry.events import Event, StatusChanged
 from vgd_kernel.services.contexts.local_files import LocalFiles
 from vgd_kernel.system.host import CAN_PASS_SOCKETS, usable_cores
+from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.runtime.context_stores import ContextBackend
+from vgd_kernel.toolkit.telemetry.events import Event, StatusChanged
 
 logger = logging.getLogger(__name__)
 

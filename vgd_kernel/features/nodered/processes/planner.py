@@ -13,9 +13,9 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 from vgd_kernel.features.nodered.processes.affinity import LOOSE, Bond, Bonds
-from vgd_kernel.model.distribution.shared_state import is_copied
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.toolkit.distribution.shared_state import is_copied
 
 MAIN = 0
 """The number of the main process; children count from 1."""

@@ -20,8 +20,8 @@ from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.engine.state.snapshot import HELD
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.flow import Entry, FlowDocument
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.contexts.encoding import decode, encode, encode_context, encode_typed
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 logger = logging.getLogger(__name__)
 

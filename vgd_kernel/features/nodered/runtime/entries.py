@@ -9,8 +9,8 @@ import msgspec
 
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import Entry, check_entries
-from vgd_kernel.model.python.garbage import without_collector
 from vgd_kernel.services.json_text import read_json
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 logger = logging.getLogger(__name__)
 

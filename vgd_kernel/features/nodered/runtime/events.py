@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import Problem, group_by_package
-from vgd_kernel.model.telemetry.events import Event, LogRecord, StatusChanged
 from vgd_kernel.services.telemetry.logs import LEVELS, about
+from vgd_kernel.toolkit.telemetry.events import Event, LogRecord, StatusChanged
 
 if TYPE_CHECKING:
     from vgd_kernel.features.nodered.runtime.runtime import Runtime

@@ -27,10 +27,10 @@ from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, ru
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.literal_secrets import references_in
 from vgd_kernel.services.json_text import write_json
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.intake import marked
+from vgd_kernel.toolkit.security.literal_secrets import references_in
 
 logger = logging.getLogger(__name__)
 

@@ -14,7 +14,7 @@ from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.type_names import NODE_RED_CORE, RESERVED
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.security.literal_secrets import is_literal, references_in
+from vgd_kernel.toolkit.security.literal_secrets import is_literal, references_in
 
 _NODE_REDS = NODE_RED_CORE | (RESERVED - {"job", "notebook", "python", "wire out"})
 _LOGIN = re.compile(r"(https?://)([^/?#:{\s]+):([^/?#{\s]+)@(.+)", re.IGNORECASE)

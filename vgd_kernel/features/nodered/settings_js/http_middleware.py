@@ -27,7 +27,6 @@ from vgd_kernel.features.nodered.settings_js.translation import (
     cors_table,
 )
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.http import AsgiApp
 from vgd_kernel.services.network.basic_auth import Password
 from vgd_kernel.services.network.config import StaticFolder
 from vgd_kernel.services.network.http_server import FlowHttpServer
@@ -37,6 +36,7 @@ from vgd_kernel.services.network.responses import Receive, Send, send_answer
 from vgd_kernel.services.network.static_files import static_layers
 from vgd_kernel.settings import Settings, process_environment
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.net.http import AsgiApp
 
 if TYPE_CHECKING:
     from vgd_kernel.features.community.settings_server import SettingsServer

@@ -24,11 +24,11 @@ from vgd_kernel.features.nodered.settings_js.reader import (
     has_code,
 )
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.net.loopback import is_loopback
-from vgd_kernel.model.security.module_rules import ModuleRules
 from vgd_kernel.services.network.basic_auth import BasicAuth
 from vgd_kernel.services.network.layers import as_prefix
 from vgd_kernel.settings import Settings, change_environment
+from vgd_kernel.toolkit.net.loopback import is_loopback
+from vgd_kernel.toolkit.security.module_rules import ModuleRules
 
 logger = logging.getLogger(__name__)
 

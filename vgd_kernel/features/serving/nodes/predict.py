@@ -19,9 +19,9 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.security.confinement import Policy
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.security.confinement import Policy
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach
 
 _PLACES = {"auto": "Event loop", "sandbox": "Sandbox", "service": "Model service"}
 

@@ -20,8 +20,8 @@ from vgd_kernel.features.sql.model import Arguments, Connection, Database, Resul
 from vgd_kernel.features.sql.statements import parse_script, words_of
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.append_log import AppendLog, Write, warn_of_repeat
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, Write, warn_of_repeat
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _WRITING_FUNCTIONS = {
     "postgresql": """SELECT 1 FROM pg_proc WHERE provolatile = 'v' AND lower(proname) IN :names

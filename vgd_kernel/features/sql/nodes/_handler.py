@@ -34,11 +34,11 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.circuits import Circuits
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.confinement import Policy, policy_of
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.circuits import Circuits
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.confinement import Policy, policy_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.sql.nodes.sql import Sql

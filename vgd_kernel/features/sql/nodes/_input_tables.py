@@ -10,7 +10,7 @@ from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import SENDER, step_results
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 MAX_WAITING = 100
 """Maximum number of waiting tables per name."""

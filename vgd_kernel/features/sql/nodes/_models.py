@@ -11,7 +11,7 @@ from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vecto
 from vgd_kernel.features.sql.model import Purpose
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.python.libraries import import_failure
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 MODEL_BATCH = 32
 """Strings per model batch. Cancellation is possible between batches."""

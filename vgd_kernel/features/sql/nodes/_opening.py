@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.sql.model import AskModel, Connection, Database, Databases
 from vgd_kernel.features.sql.syntax import tree_of
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import absolute_file, folder_of
-from vgd_kernel.model.security.confinement import Policy, Sandboxes
-from vgd_kernel.model.security.guard import guard_of
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.folders import absolute_file, folder_of
+from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes
+from vgd_kernel.toolkit.security.guard import guard_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.sql.nodes.sql import Sql

@@ -17,8 +17,8 @@ from vgd_kernel.features.sql.statements import parse_script
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 from vgd_kernel.model.services import ConfigNodes
+from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 if TYPE_CHECKING:
     from vgd_kernel.features.sql.nodes.sql import Sql

@@ -7,8 +7,8 @@ from functools import cached_property
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.message import SENDER
-from vgd_kernel.model.runtime.buffering import derived_id
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.buffering import derived_id
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _GENERATED = re.compile(r"[0-9a-f]{16}")
 

@@ -29,11 +29,11 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import Input, inputs_named
-from vgd_kernel.model.security.confinement import Policy, sandbox_field
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.security.confinement import Policy, sandbox_field
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach
 
 _EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 _DEFAULT_QUERY = "SELECT 1 AS one"

@@ -16,12 +16,12 @@ from vgd_kernel.features.tables.nodes.pipe import Pipe
 from vgd_kernel.features.tables.preview import FieldError, NeedsRunError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import MessageError
-from vgd_kernel.model.python.environment import declarations
-from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.model.python.table_functions import TableCall
-from vgd_kernel.model.security.confinement import CodeError, Policy, SandboxError, Sandboxes
 from vgd_kernel.nodes.function._python_trial import try_table_function
 from vgd_kernel.services.confinement.service import TABLES
+from vgd_kernel.toolkit.python.environment import declarations
+from vgd_kernel.toolkit.python.syntax import parse_python
+from vgd_kernel.toolkit.python.table_functions import TableCall
+from vgd_kernel.toolkit.security.confinement import CodeError, Policy, SandboxError, Sandboxes
 
 _LIMITS = Policy(confined=True, least_level="kernel", time_s=10, memory_mib=2048, output_mib=256)
 

@@ -31,12 +31,12 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry, FlowDocument, strings_in
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.registry import Registry
-from vgd_kernel.model.runtime.folders import absolute_file, file_locator, folder_of
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.security.confinement import Sandboxes
-from vgd_kernel.model.values.serialize import to_jsonable
 from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection.questions import Ask
+from vgd_kernel.toolkit.runtime.folders import absolute_file, file_locator, folder_of
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.security.confinement import Sandboxes
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 logger = logging.getLogger(__name__)
 

@@ -6,7 +6,7 @@ import datetime
 from collections.abc import Container
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.values.table_values import type_name
+from vgd_kernel.toolkit.values.table_values import type_name
 
 if TYPE_CHECKING:
     import pandas as pd

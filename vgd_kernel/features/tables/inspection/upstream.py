@@ -25,15 +25,15 @@ from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
-from vgd_kernel.model.python.libraries import need_libraries
-from vgd_kernel.model.runtime.notebook_variables import Variables
-from vgd_kernel.model.security.confinement import Policy, Sandboxes
-from vgd_kernel.model.security.confinement_rules import check_allowed
-from vgd_kernel.model.values.deferred import is_deferred
-from vgd_kernel.model.values.row_numbers import jumps_in
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
+from vgd_kernel.toolkit.python.libraries import need_libraries
+from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes
+from vgd_kernel.toolkit.security.confinement_rules import check_allowed
+from vgd_kernel.toolkit.values.deferred import is_deferred
+from vgd_kernel.toolkit.values.row_numbers import jumps_in
 
 MAX_STEPS = 200
 """Longest chain of steps that is previewed; Python's stack has room for some 300."""

@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.model import Context, Message, Node, Receive
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.append_log import AppendLog, Write
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.files import file_stamp
+from vgd_kernel.toolkit.runtime.append_log import AppendLog, Write
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
     import pandas as pd

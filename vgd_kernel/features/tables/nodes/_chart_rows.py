@@ -31,7 +31,7 @@ from vgd_kernel.features.tables.nodes._table import (
 )
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.table_values import native_rows
+from vgd_kernel.toolkit.values.table_values import native_rows
 
 if TYPE_CHECKING:
     import pandas as pd

@@ -28,7 +28,7 @@ from vgd_kernel.features.tables.nodes._table import (
 )
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
-from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.toolkit.units.times import zone_name
 
 if TYPE_CHECKING:
     import pandas as pd

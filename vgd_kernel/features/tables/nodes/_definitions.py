@@ -9,7 +9,7 @@ from functools import cache
 from types import ModuleType
 
 from vgd_kernel.model.document.wiring import reachable
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def definitions(lines: Sequence[str], *modules: ModuleType) -> list[str]:

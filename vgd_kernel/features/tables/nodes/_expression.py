@@ -45,7 +45,7 @@ from vgd_kernel.features.tables.nodes._table import literal
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.fields import Text, has_environment, tolerant
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _MAX_CODE_LENGTH = 50_000
 """Some functions write an argument twice, so that nesting them doubles the code each time."""

@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes._table import Kind, Table, literal
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.toolkit.units.times import zone_name
 
 
 def _in_one_kind(

@@ -11,8 +11,8 @@ from contextlib import contextmanager
 from contextvars import ContextVar
 
 from vgd_kernel.model import Context, Message, Node
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, row_number
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.row_numbers import Jumps, jumps_of, row_number
 
 _jumps: ContextVar[Sequence[Jumps]] = ContextVar("jumps", default=())
 _KEEP_INDEX = frozenset({

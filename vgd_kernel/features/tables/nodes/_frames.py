@@ -13,7 +13,7 @@ from vgd_kernel.features.tables.empty_lists import lacks_columns, named_table
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.table_values import native_cell, native_rows
+from vgd_kernel.toolkit.values.table_values import native_cell, native_rows
 
 if TYPE_CHECKING:
     import pandas as pd

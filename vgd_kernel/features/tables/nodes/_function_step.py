@@ -13,16 +13,16 @@ from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.python.table_functions import TableCall, checked_table
-from vgd_kernel.model.security.confinement import SandboxError
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.python.table_functions import TableCall, checked_table
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 if TYPE_CHECKING:
     import pandas as pd
 
 
 class FunctionSteps:
-    """Implements `vgd_kernel.model.python.table_functions.TableFunctions`."""
+    """Implements `vgd_kernel.toolkit.python.table_functions.TableFunctions`."""
 
     def handler(self, ctx: Context, call: TableCall) -> Receive:
         """Return a handler that works on one table at a time, as the other steps do."""

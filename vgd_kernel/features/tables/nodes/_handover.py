@@ -12,7 +12,7 @@ from typing import Any
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 async def hand_over(

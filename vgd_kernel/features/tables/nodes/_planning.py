@@ -10,8 +10,8 @@ from vgd_kernel.features.tables.nodes._formats.options import TableError
 from vgd_kernel.features.tables.nodes._handover import hand_over
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.deferred import is_deferred
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.deferred import is_deferred
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._formats.options import Options, Reading

@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Any
 
-from vgd_kernel.model.units.trends import Trend, fit
+from vgd_kernel.toolkit.units.trends import Trend, fit
 
 MIN_VALUES = 10
 """Minimum number of values for a meaningful spread or slope."""

@@ -41,10 +41,10 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import Text
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime.reuse import reuse_of
-from vgd_kernel.model.values.deferred import is_deferred
-from vgd_kernel.model.values.row_numbers import Jumps, note_jumps
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime.reuse import reuse_of
+from vgd_kernel.toolkit.values.deferred import is_deferred
+from vgd_kernel.toolkit.values.row_numbers import Jumps, note_jumps
 
 if TYPE_CHECKING:
     import pandas as pd

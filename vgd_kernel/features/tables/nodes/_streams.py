@@ -38,11 +38,11 @@ from vgd_kernel.model import UNDEFINED, Context, Message, Node, Receive, text_fi
 from vgd_kernel.model.errors import ExpressionError, MessageError
 from vgd_kernel.model.fields import PathText, Text, checked
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.js.values import to_json_text, truthy
 from vgd_kernel.model.message import clone
-from vgd_kernel.model.runtime.buffering import Release
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.typed_inputs import compile_input
+from vgd_kernel.toolkit.js.values import to_json_text, truthy
+from vgd_kernel.toolkit.runtime.buffering import Release
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.typed_inputs import compile_input
 
 if TYPE_CHECKING:
     import pandas as pd

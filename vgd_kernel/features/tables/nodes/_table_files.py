@@ -17,12 +17,12 @@ from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.runtime.folders import Access
-from vgd_kernel.model.security.credentials import NodeWithCredentials
-from vgd_kernel.model.security.guard import Reach, guard_of, hosts_named
 from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
-from vgd_kernel.model.values.typed_inputs import environment_text
 from vgd_kernel.nodes.storage._files import located
+from vgd_kernel.toolkit.runtime.folders import Access
+from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
+from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
+from vgd_kernel.toolkit.values.typed_inputs import environment_text
 
 FORMATS = {
     "": "Automatic", "csv": "CSV or TSV", "excel": "Excel", "parquet": "Parquet",

@@ -11,7 +11,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.model import Context
 from vgd_kernel.model.errors import PlatformError
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _QUOTED_OR_NUMBER = re.compile(r'("[^"]*")|(?:rows? )?\d+(?:[.,] ?\d+| and [\d,]+ more)*')
 

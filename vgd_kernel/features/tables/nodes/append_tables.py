@@ -16,8 +16,8 @@ from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import QueueFullError
 from vgd_kernel.model.message import SENDER, step_results
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 
 class AppendTables(TableStep):

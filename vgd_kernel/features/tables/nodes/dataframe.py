@@ -31,9 +31,9 @@ from vgd_kernel.model import (
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import NumberText, PathText, Text, field, number, tolerant
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.table_values import native_rows, row_losses
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.table_values import native_rows, row_losses
 
 _STATUS_INTERVAL = 1000
 """The status is updated for each message up to this count, then at its multiples."""

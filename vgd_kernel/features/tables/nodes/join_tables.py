@@ -40,9 +40,9 @@ from vgd_kernel.model.errors import ExpressionError, QueueFullError
 from vgd_kernel.model.fields import Item, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.message import SENDER, step_results
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.row_numbers import Jumps, jumps_of, note_jumps
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.row_numbers import Jumps, jumps_of, note_jumps
 
 if TYPE_CHECKING:
     import pandas as pd

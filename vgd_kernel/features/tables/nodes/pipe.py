@@ -15,11 +15,11 @@ from vgd_kernel.features.tables.preview import Arrival, NeedsRunError, Preview
 from vgd_kernel.model import Context, Phrase, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import field, tolerant
-from vgd_kernel.model.python.syntax import parse_python
-from vgd_kernel.model.python.table_functions import TableCall, handle_of
-from vgd_kernel.model.security.confinement import sandbox_field
 from vgd_kernel.nodes.function._python_node import PythonCodeNode
 from vgd_kernel.nodes.function._python_work import bound_to_loop
+from vgd_kernel.toolkit.python.syntax import parse_python
+from vgd_kernel.toolkit.python.table_functions import TableCall, handle_of
+from vgd_kernel.toolkit.security.confinement import sandbox_field
 
 _DEFAULT_CODE = """\
 def handle(df):

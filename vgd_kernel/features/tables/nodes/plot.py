@@ -24,9 +24,9 @@ from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Phrase, Re
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.fields import PathText, Text, field
 from vgd_kernel.model.form import hint
-from vgd_kernel.model.runtime.reuse import reuse_of
-from vgd_kernel.model.values import paths
-from vgd_kernel.model.values.table_values import native_rows
+from vgd_kernel.toolkit.runtime.reuse import reuse_of
+from vgd_kernel.toolkit.values import paths
+from vgd_kernel.toolkit.values.table_values import native_rows
 
 MIME = "application/vnd.plotly.v1+json"
 """MIME type under which Jupyter draws a Plotly figure."""

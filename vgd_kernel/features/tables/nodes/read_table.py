@@ -42,12 +42,12 @@ from vgd_kernel.model.fields import Item, NumberText, Text, has_environment
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime.folders import Input, inputs_named
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.runtime.reuse import Reuse, reuse_of
-from vgd_kernel.model.security.guard import guard_of
-from vgd_kernel.model.values.row_numbers import jumps_in, note_jumps
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.reuse import Reuse, reuse_of
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.values.row_numbers import jumps_in, note_jumps
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}

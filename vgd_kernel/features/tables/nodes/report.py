@@ -33,12 +33,12 @@ from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import SENDER, step_results
-from vgd_kernel.model.python.libraries import import_in_background
-from vgd_kernel.model.runtime.folders import default_file
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.security.guard import Reach
-from vgd_kernel.model.telemetry.events import REPORT_MIME
 from vgd_kernel.nodes.storage._files import located
+from vgd_kernel.toolkit.python.libraries import import_in_background
+from vgd_kernel.toolkit.runtime.folders import default_file
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.security.guard import Reach
+from vgd_kernel.toolkit.telemetry.events import REPORT_MIME
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._page.tiles import Tile

@@ -45,10 +45,10 @@ from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text, has_environment
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import READ_FROM
-from vgd_kernel.model.runtime.folders import Input, inputs_named
-from vgd_kernel.model.runtime.reuse import reuse_of
-from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import limits_of
+from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.reuse import reuse_of
+from vgd_kernel.toolkit.security.guard import guard_of
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._formats.writing import Style

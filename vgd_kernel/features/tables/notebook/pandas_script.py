@@ -32,11 +32,11 @@ from vgd_kernel.model import FlowDocument, Registry
 from vgd_kernel.model.document.node_names import name_and_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import has_environment
-from vgd_kernel.model.runtime.notebook_variables import VARIABLE_TYPE, Variables
-from vgd_kernel.model.values.typed_inputs import parse_json
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.deep_copies import is_pandas
 from vgd_kernel.services.variables import Snapshots
+from vgd_kernel.toolkit.runtime.notebook_variables import VARIABLE_TYPE, Variables
+from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 _PASSING = ("junction", "link in", "link out")
 _PLAIN = (*_PASSING, "inject", "debug", "comment")

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Set
 from graphlib import TopologicalSorter
 from textwrap import dedent, indent
 
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _LINE = 88
 _STEP = "    "

@@ -1,7 +1,7 @@
 """Runs a chain of table nodes over large files as one polars query.
 
-*read table* sends a deferred table (`model.values.deferred`) if all its receivers accept one. Each
-step extends the query; the last one runs it, and reports statuses, warnings and errors for the
+*read table* sends a deferred table (`toolkit.values.deferred`) if all its receivers accept one.
+Each step extends the query; the last one runs it, and reports statuses, warnings and errors for the
 others. pandas is the reference: whatever might give another result is left to it.
 
 - `planner`: the service that nodes call. `chain`: a node's handling of a deferred table.

@@ -42,14 +42,14 @@ from vgd_kernel.features.tables.plan.table import (
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message, Node
 from vgd_kernel.model.errors import FlowError, PlatformError
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.runtime.reuse import reuse_of
-from vgd_kernel.model.security.guard import guard_of
 from vgd_kernel.model.services import HeavyWork, limits_of
-from vgd_kernel.model.values.row_numbers import note_jumps
 from vgd_kernel.services.heavy.cluster_tasks import NoClusterError
 from vgd_kernel.services.heavy.heavy import Heavy
 from vgd_kernel.settings import SERVER_FOLDER_VARIABLE, whole_environment
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.reuse import reuse_of
+from vgd_kernel.toolkit.security.guard import guard_of
+from vgd_kernel.toolkit.values.row_numbers import note_jumps
 
 T = TypeVar("T")
 

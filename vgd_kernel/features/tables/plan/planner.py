@@ -17,10 +17,10 @@ from vgd_kernel.features.tables.plan.files import NotScannedError
 from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Work
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
-from vgd_kernel.model.python.garbage import without_collector
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.system.address_space import address_limit_bytes
 from vgd_kernel.system.live_files import first_bytes
+from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
     from vgd_kernel.features.tables.nodes._planning import Waiting, Write

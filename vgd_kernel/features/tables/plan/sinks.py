@@ -26,7 +26,7 @@ from vgd_kernel.features.tables.nodes._helpers.arrow_columns import to_arrow
 from vgd_kernel.features.tables.nodes._helpers.strings import has_parts
 from vgd_kernel.features.tables.plan.query_resources import Work
 from vgd_kernel.features.tables.plan.table import Spooled
-from vgd_kernel.model.security.guard import Guard
+from vgd_kernel.toolkit.security.guard import Guard
 
 BATCH_CELLS = 1_000_000
 

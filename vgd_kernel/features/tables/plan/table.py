@@ -52,7 +52,7 @@ from vgd_kernel.features.tables.plan.query_resources import OutOfMemoryError, Wo
 from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.values.deferred import Deferred
+from vgd_kernel.toolkit.values.deferred import Deferred
 
 View = Callable[[pl.LazyFrame], pl.LazyFrame]
 
@@ -151,7 +151,7 @@ class LazyTable(Deferred):
     @property
     @abstractmethod
     def key(self) -> tuple[Any, ...]:
-        """All that its rows depend on, in the form that `model.runtime.reuse` compares."""
+        """All that its rows depend on, in the form that `toolkit.runtime.reuse` compares."""
 
     @abstractmethod
     def _by_reference(self, work: Work) -> pd.DataFrame:

@@ -13,7 +13,7 @@ from typing import Any
 
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.context import Scope
-from vgd_kernel.model.runtime.platform_context import platform
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 _TEXT = re.compile(r"""(['"`])([$\w.]{1,64})\1""")
 _ENV_OF_TEXT = re.compile(r"""\benv\s*\.\s*get\s*\(\s*(['"`])[$\w.]{1,64}\1\s*\)""")

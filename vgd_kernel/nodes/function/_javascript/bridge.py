@@ -4,7 +4,7 @@ Values that JSON cannot express are ``{"$vgd": kind, ...}``: ``b`` bytes (base64
 ``n`` non-finite number or -0 (string), ``a`` array with holes or named keys,
  ``h`` handle of an object that stays in Python, ``o`` the first
 and ``r`` each later occurrence of a shared object, ``u`` undefined, ``e`` an Error, ``i`` a BigInt,
-``l`` and ``k`` other values of `model.js.kinds`, ``q`` an HTTP request that the host owns, ``m``
+``l`` and ``k`` other values of `toolkit.js.kinds`, ``q`` an HTTP request that the host owns, ``m``
 the changes to a partially sent message, ``p`` the changes to its request, ``x`` a function of
 another engine.
 """
@@ -27,7 +27,10 @@ import msgspec
 from vgd_kernel.model import UNDEFINED, Context, Message
 from vgd_kernel.model.context import Scope
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.kinds import (
+from vgd_kernel.nodes.function._javascript.analysis import MessageUse
+from vgd_kernel.nodes.function._javascript.replicas import Replicas
+from vgd_kernel.system.clock import utc_datetime
+from vgd_kernel.toolkit.js.kinds import (
     ArrayValue,
     BigInt,
     ErrorValue,
@@ -36,13 +39,10 @@ from vgd_kernel.model.js.kinds import (
     ObjectValue,
     SymbolValue,
 )
-from vgd_kernel.model.js.values import number_text, to_milliseconds, whole
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.runtime.platform_context import platform
-from vgd_kernel.model.values.table_values import native_value
-from vgd_kernel.nodes.function._javascript.analysis import MessageUse
-from vgd_kernel.nodes.function._javascript.replicas import Replicas
-from vgd_kernel.system.clock import utc_datetime
+from vgd_kernel.toolkit.js.values import number_text, to_milliseconds, whole
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.values.table_values import native_value
 
 _MARK_BYTES = b'"$vgd"'
 _PLAIN = frozenset({str, int, bool})

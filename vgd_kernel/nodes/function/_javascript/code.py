@@ -13,15 +13,15 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError, VgdError
-from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES, Sidecars
 from vgd_kernel.model.node import FindService
-from vgd_kernel.model.security.module_rules import module_rules
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.analysis import (
     names_without_declaration,
     without_comments,
 )
+from vgd_kernel.toolkit.js.libraries import engine_for
+from vgd_kernel.toolkit.js.sidecar import FALLBACK_MODULES, ISOLATE_MODULES, Sidecars
+from vgd_kernel.toolkit.security.module_rules import module_rules
 
 if TYPE_CHECKING:
     from vgd_kernel.model import Context

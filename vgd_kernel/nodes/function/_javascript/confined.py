@@ -14,9 +14,6 @@ from weakref import WeakKeyDictionary, WeakValueDictionary
 
 from vgd_kernel.model import Context, Message, Timer
 from vgd_kernel.model.errors import ExpressionError, FlowError
-from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.js.sidecar import Sidecars
-from vgd_kernel.model.security.confinement import Policy, SandboxError
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.function._javascript.code import runs_in_nodejs
@@ -27,6 +24,9 @@ from vgd_kernel.nodes.function._javascript.sidecar import (
     SidecarFunction,
     code_limits,
 )
+from vgd_kernel.toolkit.js.libraries import engine_for
+from vgd_kernel.toolkit.js.sidecar import Sidecars
+from vgd_kernel.toolkit.security.confinement import Policy, SandboxError
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function

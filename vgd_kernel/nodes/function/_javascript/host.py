@@ -13,10 +13,10 @@ from importlib.resources import files
 from typing import Any
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.js.jsonata import compile_jsonata
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.bridge import Bridge
 from vgd_kernel.nodes.network._express import accepted, call
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 
 Answers = Mapping[str, Callable[..., Any]]
 """Handlers by request kind."""

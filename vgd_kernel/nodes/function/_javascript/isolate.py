@@ -29,16 +29,7 @@ from vgd_kernel.model.errors import (
     UnknownNodeError,
     VgdError,
 )
-from vgd_kernel.model.js.inspection import inspect
-from vgd_kernel.model.js.jsonata import compile_jsonata
-from vgd_kernel.model.js.libraries import MomentLibrary
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.buffering import Release
-from vgd_kernel.model.runtime.context_stores import REPLICATED, AllCommitted
-from vgd_kernel.model.runtime.folders import folder_of
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.model.services import JavaScript, JavaScriptFactory
-from vgd_kernel.model.telemetry.events import LoggedValue, LogLevel, status_arguments
 from vgd_kernel.nodes.function._delay_timing import warn_of_overflow
 from vgd_kernel.nodes.function._javascript.analysis import (
     MessageUse,
@@ -61,6 +52,15 @@ from vgd_kernel.nodes.function._javascript.code import (
 from vgd_kernel.nodes.function._javascript.host import Answers, host_handler, load_prelude
 from vgd_kernel.nodes.function._javascript.lookahead import MIN_BATCH, lookahead_for
 from vgd_kernel.nodes.function._javascript.replicas import NodeContexts
+from vgd_kernel.toolkit.js.inspection import inspect
+from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+from vgd_kernel.toolkit.js.libraries import MomentLibrary
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.buffering import Release
+from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, AllCommitted
+from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.runtime.platform_context import platform
+from vgd_kernel.toolkit.telemetry.events import LoggedValue, LogLevel, status_arguments
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function._javascript.sidecar import TwinOf

@@ -24,8 +24,6 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.model import UNDEFINED
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.runtime.context_stores import MirroredStore, ScopeId
-from vgd_kernel.model.values import paths
 from vgd_kernel.nodes.function._javascript.references import (
     Keys,
     Reference,
@@ -33,6 +31,8 @@ from vgd_kernel.nodes.function._javascript.references import (
     fingerprint,
     is_mutable,
 )
+from vgd_kernel.toolkit.runtime.context_stores import MirroredStore, ScopeId
+from vgd_kernel.toolkit.values import paths
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function._javascript.replicas import Replica
@@ -44,7 +44,7 @@ CONTENDED_S = 60.0
 
 
 class ScopeMirror:
-    """Implements `vgd_kernel.model.runtime.context_stores.Mirror`.
+    """Implements `vgd_kernel.toolkit.runtime.context_stores.Mirror`.
 
     Attributes:
         replicas: One for each engine that uses the scope.

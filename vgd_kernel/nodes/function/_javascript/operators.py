@@ -17,8 +17,8 @@ from decimal import ROUND_HALF_UP, Decimal
 from typing import Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED
-from vgd_kernel.model.js.values import number_text, truthy, type_name, whole
-from vgd_kernel.model.net.http import HttpRequest
+from vgd_kernel.toolkit.js.values import number_text, truthy, type_name, whole
+from vgd_kernel.toolkit.net.http import HttpRequest
 
 _SAFE = 2**53
 _HALF = 2**52

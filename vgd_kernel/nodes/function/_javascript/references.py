@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from vgd_kernel.model.values.table_values import native_value
+from vgd_kernel.toolkit.values.table_values import native_value
 
 Keys = tuple[str, ...]
 """A path below a top-level value; list indexes are strings too."""

@@ -15,12 +15,12 @@ import msgspec
 
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import ExpressionError, NodeMemoryError, VgdError
-from vgd_kernel.model.js.kinds import ArrayValue, ObjectValue
 from vgd_kernel.model.message import clone_value
-from vgd_kernel.model.runtime.context_stores import MirroredScope
 from vgd_kernel.model.services import JavaScript
 from vgd_kernel.nodes.function._javascript.mirror import ScopeMirror
 from vgd_kernel.nodes.function._javascript.references import fingerprint, is_mutable
+from vgd_kernel.toolkit.js.kinds import ArrayValue, ObjectValue
+from vgd_kernel.toolkit.runtime.context_stores import MirroredScope
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function._javascript.analysis import Needs

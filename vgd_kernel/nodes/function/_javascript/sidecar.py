@@ -18,16 +18,16 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError
-from vgd_kernel.model.js.libraries import engine_for
-from vgd_kernel.model.js.sidecar import Sidecar, SidecarExitedError, Sidecars
-from vgd_kernel.model.python.code_analysis import quoted_paths
-from vgd_kernel.model.runtime.folders import NO_FOLDER, folder_of, module_folder
 from vgd_kernel.model.services import FlowLimits, JavaScript, JavaScriptFactory, limits_of
 from vgd_kernel.nodes.function._javascript.analysis import undeclared_names, without_comments
 from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
 from vgd_kernel.nodes.function._javascript.code import LOAD_S, syntax_errors
 from vgd_kernel.nodes.function._javascript.host import Answers
 from vgd_kernel.nodes.function._javascript.isolate import RUNNING, JavaScriptFunction, apply_effects
+from vgd_kernel.toolkit.js.libraries import engine_for
+from vgd_kernel.toolkit.js.sidecar import Sidecar, SidecarExitedError, Sidecars
+from vgd_kernel.toolkit.python.code_analysis import quoted_paths
+from vgd_kernel.toolkit.runtime.folders import NO_FOLDER, folder_of, module_folder
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function.function import Function

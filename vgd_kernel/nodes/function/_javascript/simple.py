@@ -6,12 +6,12 @@ import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from vgd_kernel.model import UNDEFINED, Context, Message
-from vgd_kernel.model.runtime.platform_context import platform
 from vgd_kernel.nodes.function._javascript.analysis import without_comments
 from vgd_kernel.nodes.function._javascript.bridge import Bridge, bridge_of
 from vgd_kernel.nodes.function._javascript.isolate import JavaScriptFunction
 from vgd_kernel.nodes.function._javascript.operators import UNCERTAIN
 from vgd_kernel.nodes.function._javascript.translation import Body, Translation, translated
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
     from vgd_kernel.nodes.function._javascript.sidecar import TwinOf

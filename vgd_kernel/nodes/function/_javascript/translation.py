@@ -20,8 +20,6 @@ from typing import Any, Literal, NamedTuple
 
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.context import Scope
-from vgd_kernel.model.js.values import whole
-from vgd_kernel.model.python.syntax import parse_python
 from vgd_kernel.nodes.function._javascript.analysis import (
     RESERVED_WORDS,
     names_without_declaration,
@@ -34,6 +32,8 @@ from vgd_kernel.nodes.function._javascript.operators import (
     OPERATORS,
     Callee,
 )
+from vgd_kernel.toolkit.js.values import whole
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 Body = Callable[[Message], Any]
 

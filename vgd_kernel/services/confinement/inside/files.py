@@ -22,9 +22,9 @@ from importlib.machinery import ModuleSpec
 from importlib.util import spec_from_loader
 from typing import Any, Self
 
-from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement.inside.hooks import RefusedError
 from vgd_kernel.services.confinement.inside.link import Link
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 _HIDDEN = (errno.EACCES, errno.EPERM, errno.ENOENT, errno.EROFS, errno.EXDEV)
 _WRITING = os.O_WRONLY | os.O_RDWR | os.O_CREAT

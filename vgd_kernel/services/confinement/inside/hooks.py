@@ -12,8 +12,8 @@ import socket
 import sys
 from typing import Any
 
-from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.inside.link import Link
+from vgd_kernel.toolkit.security.confinement import SandboxError, Violation, how_to_grant
 
 _STARTS = frozenset(
     {"os.exec", "os.fork", "os.forkpty", "os.posix_spawn", "os.system", "subprocess.Popen"}

@@ -28,7 +28,6 @@ from typing import Any
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.reporting.event_dispatch import STACK_FRAMES
 from vgd_kernel.model.errors import FlowError, MessageError
-from vgd_kernel.model.security.confinement import SandboxError, Violation, how_to_grant
 from vgd_kernel.services.confinement.busy_poll import BusyPoller
 from vgd_kernel.services.confinement.frames import (
     DONE,
@@ -44,6 +43,7 @@ from vgd_kernel.services.confinement.inside.link import Link, current_job
 from vgd_kernel.services.confinement.inside.node import InnerNode
 from vgd_kernel.services.confinement.objects import ColumnCodec, InnerCodec
 from vgd_kernel.system.signals import INTERRUPT
+from vgd_kernel.toolkit.security.confinement import SandboxError, Violation, how_to_grant
 
 FORMATTERS = "IPython.core.formatters"
 """The module that would make HTML of what a node displays."""
@@ -372,8 +372,8 @@ def mismatch_advice(error: BaseException) -> str:
 def move_in(path: str, directory: str, former: dict[str, Any], variables: dict[str, str]) -> None:
     """Set the working directory, import path and variables of an unsandboxed worker."""
     from vgd_kernel.engine.folder import RunFolder
-    from vgd_kernel.model.runtime.folders import current
     from vgd_kernel.system import patches
+    from vgd_kernel.toolkit.runtime.folders import current
 
     os.environ.update(variables)
     os.chdir(directory)

@@ -12,10 +12,10 @@ from typing import Any
 from weakref import WeakKeyDictionary
 
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.net.http import HttpRequest, HttpResponse
-from vgd_kernel.model.security.confinement import SandboxError
 from vgd_kernel.services.confinement.frames import EFFECT, HEAD, QUESTION, Codec
 from vgd_kernel.system import posix
+from vgd_kernel.toolkit.net.http import HttpRequest, HttpResponse
+from vgd_kernel.toolkit.security.confinement import SandboxError
 
 current_job: ContextVar[int] = ContextVar("current_job", default=0)
 

@@ -19,12 +19,12 @@ from typing import Any, Self, cast
 from vgd_kernel.model import Context, Message, Receive
 from vgd_kernel.model.context import DEFAULT_STORE
 from vgd_kernel.model.message import IMMUTABLE
-from vgd_kernel.model.python.results import is_message_list
-from vgd_kernel.model.python.table_functions import HANDLE, checked_table
-from vgd_kernel.model.runtime.folders import FlowFolder
 from vgd_kernel.nodes.function._python_code import load, names, receiver
 from vgd_kernel.services.confinement.frames import SEND
 from vgd_kernel.services.confinement.inside.link import Link
+from vgd_kernel.toolkit.python.results import is_message_list
+from vgd_kernel.toolkit.python.table_functions import HANDLE, checked_table
+from vgd_kernel.toolkit.runtime.folders import FlowFolder
 
 # Context store proxies for sandboxed code; each access is a request to the platform.
 #

@@ -13,9 +13,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.js.system_errors import described
 from vgd_kernel.system import posix
 from vgd_kernel.system.files import BINARY, read_at, write_at
+from vgd_kernel.toolkit.js.system_errors import described
 
 _FLAGS = {
     "r": os.O_RDONLY,

@@ -6,8 +6,8 @@ import base64
 from collections.abc import Mapping
 from typing import Any
 
-from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.javascript.modules.ciphers import CURVES, UNSUPPORTED, CipherError, Reply
+from vgd_kernel.toolkit.js.kinds import BigInt
 
 _CURVE_CLASSES = CURVES | {f"P-{bits}": f"SECP{bits}R1" for bits in (256, 384, 521)}
 _NO_KEY = CipherError("ERR_OSSL_UNSUPPORTED", "error:1E08010C:DECODER routines::unsupported")

@@ -8,13 +8,13 @@ from collections.abc import Callable, Mapping
 from importlib.resources import files
 from typing import Any
 
-from vgd_kernel.model.js.kinds import BigInt
 from vgd_kernel.services.javascript.libraries import HOST_ERRORS
 from vgd_kernel.services.javascript.modules import hashes, key_exchange, keys
 from vgd_kernel.services.javascript.modules.ciphers import CIPHERS, CURVES, cipher, returning_errors
 from vgd_kernel.services.javascript.modules.compression import Compressions, compression
 from vgd_kernel.services.javascript.modules.files import files as file_call
 from vgd_kernel.services.javascript.modules.system import SYSTEM_NAMES, system
+from vgd_kernel.toolkit.js.kinds import BigInt
 
 Functions = Mapping[str, Callable[..., Any]]
 

@@ -19,11 +19,11 @@ from typing import Any
 
 import psutil  # type: ignore[import-untyped]  # it has no types
 
-from vgd_kernel.model.js.sidecar import SidecarListener
-from vgd_kernel.model.security.confinement import Policy, Violation
 from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import Ending, Handlers, Launch, NodeProcess
 from vgd_kernel.system.tasks import TaskSet
+from vgd_kernel.toolkit.js.sidecar import SidecarListener
+from vgd_kernel.toolkit.security.confinement import Policy, Violation
 
 ENGINE_MIB = 96
 """The baseline memory of the process (about 60 MiB), plus room for young objects."""
@@ -39,7 +39,7 @@ _MAX_NAMES = 1000
 
 
 class ConfinedProcess(FunctionSidecar):
-    """Implements `vgd_kernel.model.js.sidecar.ConfinedSidecar`."""
+    """Implements `vgd_kernel.toolkit.js.sidecar.ConfinedSidecar`."""
 
     _cpu_before_s: float | None
 

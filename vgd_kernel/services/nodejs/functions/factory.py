@@ -10,8 +10,6 @@ from dataclasses import dataclass, replace
 from functools import cache
 from pathlib import Path
 
-from vgd_kernel.model.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
-from vgd_kernel.model.security.confinement import Policy
 from vgd_kernel.model.services import FlowLimits
 from vgd_kernel.services.confinement import landlock, seccomp
 from vgd_kernel.services.confinement.layers import WITHOUT_FORK, Layers, refusal
@@ -21,6 +19,8 @@ from vgd_kernel.services.nodejs.functions.confined import ConfinedProcess
 from vgd_kernel.services.nodejs.functions.sidecar import FunctionSidecar
 from vgd_kernel.services.nodejs.process import SCRIPTS, Launch
 from vgd_kernel.system.host import CAN_FORK, HAS_KERNEL_SANDBOX, whole_environment
+from vgd_kernel.toolkit.js.sidecar import ConfinedSidecar, Sidecar, SidecarListener
+from vgd_kernel.toolkit.security.confinement import Policy
 
 _HERE = Path(__file__).parent
 
@@ -30,7 +30,7 @@ OLDEST_UNRESTRICTED = (18, 0, 0)
 
 @dataclass(frozen=True, slots=True)
 class FunctionSidecarFactory:
-    """Implements `vgd_kernel.model.js.sidecar.Sidecars`.
+    """Implements `vgd_kernel.toolkit.js.sidecar.Sidecars`.
 
     Attributes:
         node: The executable; if empty, `find_nodejs` chooses one.

@@ -20,7 +20,6 @@ from typing import Any
 import psutil  # type: ignore[import-untyped]  # it has no types
 
 from vgd_kernel.model.errors import ExpressionError, NodeTimeoutError
-from vgd_kernel.model.js.sidecar import SidecarExitedError, SidecarListener
 from vgd_kernel.services.nodejs.process import (
     START_S,
     Ending,
@@ -29,6 +28,7 @@ from vgd_kernel.services.nodejs.process import (
     NodeProcess,
 )
 from vgd_kernel.system.process import Restarts
+from vgd_kernel.toolkit.js.sidecar import SidecarExitedError, SidecarListener
 
 CHECK_S = 0.05
 """Interval between memory checks during a call; between calls it is one second."""
@@ -76,7 +76,7 @@ class _Process(NodeProcess):
 
 
 class FunctionSidecar:
-    """Implements `vgd_kernel.model.js.sidecar.Sidecar`."""
+    """Implements `vgd_kernel.toolkit.js.sidecar.Sidecar`."""
 
     def __init__(self, launch: Launch, listener: SidecarListener, memory_bytes: int) -> None:
         self._launch = launch

@@ -1,4 +1,4 @@
-/** Reads, edits and validates `vgd.placement` (`vgd_kernel/model/distribution/placement.py`). */
+/** Reads, edits and validates `vgd.placement` (`vgd_kernel/toolkit/distribution/placement.py`). */
 
 import { isObject, typedText, type Json, type JsonObject } from '../../../model/entry.js';
 import type { FieldErrors } from '../../../model/validate.js';

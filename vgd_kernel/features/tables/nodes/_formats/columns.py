@@ -32,7 +32,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     quoted,
 )
 from vgd_kernel.features.tables.nodes._helpers.arrow_columns import is_held
-from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.toolkit.units.times import zone_name
 
 _THREE_PLACES = (
     "has amounts that were read with three decimal places, but may have a thousands separator. "

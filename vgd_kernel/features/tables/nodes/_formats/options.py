@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 from vgd_kernel.features.tables.preview import FieldError
 from vgd_kernel.model.errors import BadRows
-from vgd_kernel.model.security.guard import NO_GUARD, Guard
+from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 
 if TYPE_CHECKING:
     import pandas as pd

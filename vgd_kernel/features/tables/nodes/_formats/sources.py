@@ -26,13 +26,13 @@ from vgd_kernel.features.tables.nodes._formats.partitions import (
     partition_values,
 )
 from vgd_kernel.features.tables.nodes._formats.script_reading import in_order
-from vgd_kernel.model.python.libraries import install_command
-from vgd_kernel.model.runtime.folders import current
-from vgd_kernel.model.security.confinement import SandboxError, how_to_grant
-from vgd_kernel.model.security.guard import Guard
 from vgd_kernel.system.http import httpx_tls, limited
 from vgd_kernel.system.live_files import first_bytes, is_side_file
 from vgd_kernel.system.paths import relative_path
+from vgd_kernel.toolkit.python.libraries import install_command
+from vgd_kernel.toolkit.runtime.folders import current
+from vgd_kernel.toolkit.security.confinement import SandboxError, how_to_grant
+from vgd_kernel.toolkit.security.guard import Guard
 
 SUFFIXES: dict[str, Format] = {
     **dict.fromkeys((".csv", ".tsv", ".tab", ".txt"), "csv"),

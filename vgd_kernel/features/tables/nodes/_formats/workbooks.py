@@ -24,7 +24,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
     listed,
     quoted,
 )
-from vgd_kernel.model.python.libraries import import_failure
+from vgd_kernel.toolkit.python.libraries import import_failure
 
 MAX_CELLS = 50_000_000
 """Limit on a sheet's cells, because each becomes a Python object."""

@@ -22,7 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import (
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._integers import magnitude
 from vgd_kernel.features.tables.nodes._table import kind_of
-from vgd_kernel.model.values.table_values import json_losses
+from vgd_kernel.toolkit.values.table_values import json_losses
 
 _NESTED: set[type] = {list, dict, np.ndarray}
 _LACKING_TYPES: dict[Format, set[type]] = {

@@ -16,7 +16,7 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import duration_te
 from vgd_kernel.features.tables.nodes._frames import to_frame
 from vgd_kernel.features.tables.nodes._table import is_code_name, kind_of
 from vgd_kernel.model.errors import ExpressionError
-from vgd_kernel.model.values.serialize import to_jsonable
+from vgd_kernel.toolkit.values.serialize import to_jsonable
 
 MAX_COLUMNS = 30
 MAX_NUMBERS = 6

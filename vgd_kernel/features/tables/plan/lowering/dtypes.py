@@ -24,7 +24,7 @@ from vgd_kernel.features.tables.nodes._helpers.gaps import allow_gaps
 from vgd_kernel.features.tables.nodes._helpers.strings import is_strings
 from vgd_kernel.features.tables.nodes._table import kind_of
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, LABEL, NotLowered
-from vgd_kernel.model.units.times import zone_name
+from vgd_kernel.toolkit.units.times import zone_name
 
 WORDS = ("ab", "cd", "ef", "gh")
 _ROWS = len(WORDS)

@@ -48,7 +48,7 @@ from vgd_kernel.features.tables.plan.lowering.terms import (
     compare,
     operator_of,
 )
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 OVERFLOW = "Its integers may not fit in 64 bits."
 LARGEST = 9.2e18

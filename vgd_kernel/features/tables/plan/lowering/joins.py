@@ -33,7 +33,7 @@ from vgd_kernel.features.tables.plan.lowering.query import (
 )
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE, parsable
 from vgd_kernel.features.tables.plan.lowering.row_steps import translate
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _KEYLESS = f"{HIDDEN}keyless"
 _LOCAL_TIMES = pl.Date(), pl.Datetime("ms"), pl.Datetime("us")

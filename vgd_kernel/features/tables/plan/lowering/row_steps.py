@@ -35,7 +35,7 @@ from vgd_kernel.features.tables.plan.lowering.reference import (
     result_of,
 )
 from vgd_kernel.features.tables.preview import FieldError
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 
 def lower_code(step: TableStep, source: Query) -> Query:

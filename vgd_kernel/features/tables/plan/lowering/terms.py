@@ -16,7 +16,7 @@ import polars as pl
 from vgd_kernel.features.tables.plan.lowering.dtypes import column_type
 from vgd_kernel.features.tables.plan.lowering.floats import divide
 from vgd_kernel.features.tables.plan.lowering.query import NotLowered
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 OPERATORS: dict[type[ast.AST], Callable[[Any, Any], Any]] = {
     ast.Add: operator.add, ast.Sub: operator.sub, ast.Mult: operator.mul,

@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.plan.lowering.ordering import holds_words, sort_
 from vgd_kernel.features.tables.plan.lowering.query import HIDDEN, NotLowered, Query, refuse_if
 from vgd_kernel.features.tables.plan.lowering.reference import TABLE, code_of, named_arguments
 from vgd_kernel.features.tables.plan.lowering.terms import Term
-from vgd_kernel.model.python.syntax import parse_python
+from vgd_kernel.toolkit.python.syntax import parse_python
 
 _RANKS: dict[str, Any] = {
     "rank": "min",

@@ -1,0 +1,158 @@
+"""Finds the branches that lead to a node, and merges the messages that arrive on them.
+
+A *branch* is one way by which a message reaches a node. Wires that merge in an ordinary node remain
+separate branches, because that node passes on each message. A node that combines its inputs or
+waits for them begins a single branch.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+
+from vgd_kernel.model.catalog.community import Guest
+from vgd_kernel.model.catalog.type_names import builtin_type
+from vgd_kernel.model.document.wiring import reachable
+from vgd_kernel.model.message import RUN_IDS, Message
+from vgd_kernel.model.node import Node
+from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
+
+Upstream = Mapping[str, UpstreamNode]
+
+Combines = Callable[[Upstream, str], bool]
+"""Returns whether a node sends one message for those of all its wires."""
+
+START = ""
+"""The trigger that first steps share with the sources that send when the flow starts."""
+
+
+@dataclass(frozen=True, slots=True)
+class Branch:
+    """One way by which a message reaches a step.
+
+    Attributes:
+        sender: The node whose wire ends at the step.
+        last: Its last node before it merges with another branch; ``sender`` if it does not.
+        step: The step whose message it carries, if any.
+        nodes: ``sender`` and all nodes that lead to it.
+        roots: The nodes at which it begins.
+        triggers: The IDs of the sources that start it, or `START`.
+        id_sources: Its nodes that give messages an ID that the other branches do not have.
+        listens: A trigger listens for events, such as requests.
+        is_batch_work: It has a step or a table node, and a job starts it along with the others.
+        always_sends: Unless a node fails, it sends a message whenever it is started.
+    """
+
+    sender: str
+    last: str
+    step: str
+    nodes: frozenset[str]
+    roots: frozenset[str]
+    triggers: frozenset[str]
+    id_sources: frozenset[str]
+    listens: bool
+    is_batch_work: bool
+    always_sends: bool
+
+    def may_accompany(self, other: Branch) -> bool:
+        """Return whether one event can start both branches."""
+        return bool(self.triggers & other.triggers) or (self.is_batch_work and other.is_batch_work)
+
+    def must_accompany(self, other: Branch) -> bool:
+        """Return whether this branch sends a message whenever the other one does."""
+        return self.always_sends and self.triggers >= other.triggers
+
+
+def branches_of(upstream: Upstream, id: str, combines: Combines) -> list[Branch]:
+    """Return the branches that lead to a step, except loops that begin at the step itself."""
+    senders = [sender for sender in upstream[id].senders if id not in leading_to(upstream, sender)]
+    return [
+        _branch(upstream, sender, last, first)
+        for sender in senders
+        for last, first in _chains(upstream, sender, combines, set())
+    ]
+
+
+def is_step(node: UpstreamNode) -> bool:
+    return node.config is not None and node.config.spec.step
+
+
+def _chains(
+    upstream: Upstream, last: str, combines: Combines, seen: set[str]
+) -> Iterator[tuple[str, str]]:
+    """Yield the last and first node of each unbranched chain whose messages a node passes on."""
+    first, chain = last, set[str]()
+    while not combines(upstream, first) and first not in chain:
+        chain.add(first)
+        senders = upstream[first].senders
+        if len(senders) == 1:
+            first = senders[0]
+        elif senders and first not in seen:
+            seen.add(first)
+            for sender in senders:
+                yield from _chains(upstream, sender, combines, seen)
+            return
+    yield last, first
+
+
+def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
+    nodes, own = leading_to(upstream, sender), leading_to(upstream, last)
+    configs = {id: config for id in own if (config := upstream[id].config) is not None}
+    roots = {id for id in own if not upstream[id].senders}
+    sources = {id: configs[id] for id in roots if id in configs}
+    first_steps = {id for id in sources if upstream[id].is_first_step}
+    at_start = {id for id, node in sources.items() if node.fires_on() == "start"}
+    listens = any(n.listens_or_repeats() and builtin_type(n) != "inject" for n in sources.values())
+    return Branch(
+        sender,
+        last,
+        step=first if is_step(upstream[first]) else "",
+        nodes=nodes,
+        roots=frozenset(roots),
+        triggers=frozenset(START if id in first_steps | at_start else id for id in roots),
+        id_sources=frozenset(
+            {id for id, node in configs.items() if node.spec.category == "sequence"}
+            | {id for id, node in sources.items() if id in at_start or _has_own_ids(node)}
+        ),
+        listens=listens,
+        is_batch_work=not listens and any(n.spec.step or _is_table(n) for n in configs.values()),
+        always_sends=all(_always_sends(upstream[id]) for id in nodes),
+    )
+
+
+def leading_to(upstream: Upstream, id: str) -> frozenset[str]:
+    """Return a node and all nodes before it."""
+    return frozenset(reachable([id], lambda each: upstream[each].senders))
+
+
+def _has_own_ids(source: Node) -> bool:
+    """Return whether a job cannot choose a source's ID; in a retry, junctions replace sources."""
+    kind = builtin_type(source)
+    return kind == "junction" or (kind == "inject" and bool(getattr(source, "once", False)))
+
+
+def _is_table(node: Node) -> bool:
+    roles = set(node.spec.roles)
+    return node.spec.category == "data" and not roles & {"stream", "collector"}
+
+
+def _always_sends(node: UpstreamNode) -> bool:
+    config = node.config
+    # nothing shows whether a community node is still working, so its message is always awaited
+    if config is None or not node.senders or isinstance(config, Guest):
+        return True
+    spec = config.spec
+    return spec.step or spec.passes_through or spec.forwards or _is_table(config)
+
+
+def merge_messages(msgs: Iterable[Message]) -> Message:
+    """Merge messages: later properties win, and steps and object payloads are combined."""
+    merged: Message = {}
+    for msg in msgs:
+        both = {
+            key: {**merged[key], **msg[key]}
+            for key in ("steps", RUN_IDS, "payload")
+            if isinstance(merged.get(key), dict) and isinstance(msg.get(key), dict)
+        }
+        merged |= msg | both
+    return merged

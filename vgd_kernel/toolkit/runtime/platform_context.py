@@ -1,0 +1,260 @@
+"""Internal extensions of `Context` for built-in nodes and for observers of streamed answers.
+
+They depend on engine internals and may change in any release, so other node authors should not use
+them. Every context has them at run time.
+"""
+
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any, Protocol, cast
+
+from vgd_kernel.model.context import Context, Send
+from vgd_kernel.model.message import Message
+from vgd_kernel.model.node import Node
+from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release
+
+
+@dataclass(frozen=True, slots=True)
+class UpstreamNode:
+    """A node in `PlatformContext.upstream`.
+
+    Attributes:
+        label: Its name for messages.
+        config: None for a subflow instance, and for a node that could not be read.
+        senders: The IDs of the enabled nodes that are wired to it.
+        is_wired: A wire leads to it, if only from a disabled node.
+        is_left_out: It did not start.
+        disabled: The labels of the disabled nodes that are wired to it.
+        wires: The output and the receiver's ID of each of its own wires.
+        is_first_step: It gets a message when a user or a job runs the flow.
+        waits: The engine makes it wait for all its branches.
+    """
+
+    label: str
+    config: Node | None
+    senders: tuple[str, ...] = ()
+    is_wired: bool = False
+    is_left_out: bool = False
+    disabled: tuple[str, ...] = ()
+    wires: tuple[tuple[int, str], ...] = ()
+    is_first_step: bool = False
+    waits: bool = False
+
+
+class PlatformContext(Context, Protocol):
+    """The full context of a node, including its internal members."""
+
+    def done_all(self, msgs: Iterable[Message]) -> None:
+        """Mark messages as fully handled. Costs nothing if there is no listener."""
+
+    @property
+    def refresh(self) -> Callable[[Iterable[Message]], None] | None:
+        """Updates held inputs whose objects have since changed in Node.js; None if none can."""
+
+    @property
+    def run_id(self) -> str:
+        """The ID of the run, under which its nodes can share resources."""
+
+    @property
+    def run_name(self) -> str:
+        """The name of the flow or deployment replica. It is stable across restarts."""
+
+    @property
+    def has_time_limit(self) -> bool:
+        """False if a step may take as long as it needs, so that default limits do not apply."""
+
+    @property
+    def completion_heard(self) -> bool:
+        """Whether `done` has any listener."""
+
+    @property
+    def status_heard(self) -> bool:
+        """Whether a status node gets this node's status."""
+
+    @property
+    def may_defer(self) -> bool:
+        """Whether every receiver of a message sent now accepts a `Deferred` table."""
+
+    @property
+    def failures_are_read(self) -> bool:
+        """Whether a failed message may reach a catch node or the dead-letter queue."""
+
+    @property
+    def wire_counts(self) -> tuple[int, ...]:
+        """Number of wires per output port."""
+
+    def upstream(self) -> Mapping[str, UpstreamNode]:
+        """Return this node and all enabled nodes that lead to it, by ID. It scans all wires."""
+
+    def is_working(self, nodes: Collection[str]) -> bool:
+        """Return whether some nodes may still send without a new event from outside."""
+
+    def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
+        """Register a callback for ``(node ID, message)`` of the run's errors, caught or not."""
+
+    @property
+    def label(self) -> str:
+        """The node's name in messages, which is its label on the canvas."""
+
+    @property
+    def senders(self) -> Sequence[tuple[str, str]]:
+        """Id and name of the sender of each wire into this node, in the order of its inputs."""
+
+    @property
+    def only_receiver(self) -> Callable[[Message], Any] | None:
+        """The current handler for output 0, if that has exactly one wire.
+
+        It is what the receiver's ``start`` returned, unless the wire is tapped.
+        """
+
+    def count_sent(self, port: int, more: int) -> None:
+        """Count messages that were handed to `only_receiver` directly."""
+
+    def behind(self, handler: Callable[[Message], Any]) -> int | None:
+        """Return the number of messages queued in the run after a handler's current one."""
+
+    def following(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
+        """Dequeue the run's next messages for as long as they are for this handler.
+
+        No other node's message is between them, so handling them together preserves the order.
+        """
+
+    def upcoming(self, handler: Callable[[Message], Any], most: int) -> list[Message]:
+        """Return up to ``most`` next messages for this handler, without dequeuing them."""
+
+    @property
+    def order_is_seen(self) -> bool:
+        """Whether handling a message early or late would be observable."""
+
+    def soon(self, call: Callable[..., None], *args: Any) -> None:
+        """Schedule a call after the messages that are queued now, before other loop work."""
+
+    def next(self, call: Callable[..., None], *args: Any) -> None:
+        """Schedule a call ahead of all queued work, so that a continuation keeps its turn."""
+
+    def after_start(self, delay_s: float, call: Callable[..., None], *args: Any) -> None:
+        """Call once, after a delay that counts from when the nodes of both engines have started."""
+
+    def press(self) -> Callable[[], None]:
+        """Pause the flow's sources as if its queue were full, if its policy is to wait.
+
+        Nodes that feed something slower than the flow use this for backpressure. Call the returned
+        function once to resume.
+        """
+
+    @property
+    def deliveries(self) -> Deliveries | None:
+        """The tracker of messages that must be acknowledged. None in tests."""
+
+    def hold(self, msg: Message) -> Release | None:
+        """Report that the node still works on a message after its handler has returned.
+
+        Until the result is called, a restart delivers the message again. The result is None in a
+        run whose sources expect no acknowledgements.
+        """
+
+    def watch_backlog(self, backlog: Callable[[], Collection[Message]]) -> None:
+        """Register the node's queue of unhandled input, which a restart redelivers."""
+
+    def watch_inputs(self, missing: Callable[[], str]) -> None:
+        """Register a function that names the input that the node still waits for, if any.
+
+        It is called when the flow is idle. Text such as ``'"usage"'`` completes "still waits for
+        ...", and fails the run. It is empty if the node has nothing incomplete.
+        """
+
+    @property
+    def may_lack_inputs(self) -> bool:
+        """Whether a branch to this node was not taken, or a later run may bring its inputs."""
+
+    def at_run_end(self, call: Callable[[], Awaitable[None] | None]) -> None:
+        """Call something when the run has stopped, even if this node is closed earlier."""
+
+    def source_id(self) -> str:
+        """Return an ID for a message without a parent. Cheaper than `new_id`."""
+
+    @property
+    def resources(self) -> Mapping[str, float]:
+        """The resources that the node requests in ``vgd.placement.resources``."""
+
+    def env_names(self) -> Iterable[str]:
+        """Return the names that `env` knows, of all levels."""
+
+    @property
+    def process_environment(self) -> Mapping[str, str]:
+        """The variables of the process alone, as flows may see them."""
+
+    def link(self, target: Any, *, by_name: bool = False) -> Send:
+        """Return a function that sends a message to a *link in* node, as a link call does.
+
+        Args:
+            target: Its ID, or its name, which is looked up on the same tab first.
+            by_name: Whether a name is accepted.
+
+        Raises:
+            UnknownNodeError: There is no such node, or several have the name.
+        """
+
+    def on_link_return(self, call: Callable[[str, Message], None]) -> None:
+        """Register a callback for ``(call ID, message)`` when a link call returns."""
+
+    def link_return(self, caller: str, call: str, msg: Message) -> bool:
+        """Return a message to the calling node. False if it accepts no returns."""
+
+    def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
+        """Register a callback for ``(text, message)`` of the run's uncaught errors."""
+
+    def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
+        """Like `on_uncaught`, plus caught errors if no catch node leads to a return."""
+
+    def label_of(self, node: str) -> str:
+        """Return another node's name in messages, or its ID if the flow has no such node."""
+
+    def receivers(self, node: str) -> Sequence[tuple[str, Node | None]]:
+        """Return id and config of the nodes that a node is wired or linked to now."""
+
+    def handled(self, *, is_on_loop: bool) -> Message | None:
+        """Return the message that a node of the run is handling in this task or thread."""
+
+    def count(self, amounts: Mapping[str, float]) -> None:
+        """Increment the node's named counters, such as tokens."""
+
+
+def platform(ctx: Context) -> PlatformContext:
+    """Cast a context to `PlatformContext`."""
+    return cast("PlatformContext", ctx)
+
+
+class StreamObserver(Protocol):
+    """Is notified when a node starts or finishes streaming its answer to one message.
+
+    Unlike ``ctx.follow``, it also gets the node and its input and output messages, from which a
+    chat derives sources, costs and test cases. It must not modify them.
+    """
+
+    def began(self, node: str, msg: Message) -> None:
+        """A node has started a stream (``ctx.pieces``) for this message."""
+
+    def ended(self, node: str, msg: Message) -> None:
+        """The node has the complete answer, and is about to send this message."""
+
+
+class ObserverContext(Protocol):
+    """The members of every engine context that stream observers use."""
+
+    def configs(self) -> Mapping[str, Node]:
+        """Return the config of each node that runs in this process, by id."""
+
+    def failure(self, node: str) -> str:
+        """Return why a node did not start; empty when it did."""
+
+    def offered(self, name: str) -> Mapping[str, Callable[..., Any]]:
+        """Return the handlers of a query (see ``ctx.offer``), by node ID."""
+
+    def observe_streams(self, msgid: str, observer: StreamObserver) -> Callable[[], None]:
+        """Set the only observer of a message. Returns a function that removes it."""
+
+
+def observer_context(ctx: Context) -> ObserverContext:
+    """Cast a context to `ObserverContext`."""
+    return cast("ObserverContext", ctx)
