@@ -13,6 +13,7 @@ from vgd_kernel._moved_modules import moved, renamed
 from vgd_kernel.model import installed
 
 ROOT = Path(__file__).parents[2]
+PACKAGES = ("vgd_kernel", "server_ext/vgd_server")
 
 
 def test_every_row_of_the_table_leads_to_modules_that_exist():
@@ -121,10 +122,24 @@ def test_an_old_path_has_the_names_that_it_had():
     assert (load_beside, Desk, doubt) == (import_in_background, CanvasBackend, field_warning)
 
 
+def modules_of(*releases):
+    modules = set()
+    for release in releases:
+        listing = ("git", "ls-tree", "-r", "--name-only", release, *PACKAGES)
+        for file in subprocess.check_output(listing, cwd=ROOT, text=True).split():
+            if file.endswith(".py"):
+                path = file.removeprefix("server_ext/").removesuffix(".py")
+                modules.add(path.removesuffix("/__init__").replace("/", "."))
+    return modules
+
+
 @pytest.mark.integration
-def test_every_module_of_the_last_release_has_a_home():
-    listing = ("git", "ls-tree", "-r", "--name-only", "--full-tree", "9f3c9dd7", "vgd_kernel")
-    files = subprocess.check_output(listing, cwd=ROOT, text=True).split()
-    gone = [name for name in files if name.endswith(".py") and not (ROOT / name).exists()]
-    modules = {name[:-3].removesuffix("/__init__").replace("/", ".") for name in gone}
-    assert sorted(name for name in modules - moved().keys() if not find_spec(name)) == []
+def test_every_module_of_the_last_two_releases_has_a_home():
+    released = modules_of("9f3c9dd7", "abb2e909")
+    assert sorted(name for name in released - moved().keys() if not find_spec(name)) == []
+
+
+@pytest.mark.integration
+def test_only_released_paths_are_forwarded():
+    released = modules_of("6cc8c83", "508be9f9", "9f3c9dd7", "abb2e909")
+    assert sorted(moved().keys() - released) == []

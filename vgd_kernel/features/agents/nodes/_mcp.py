@@ -66,8 +66,7 @@ async def list_for_form(server: str, what: str, service: FindService) -> list[di
 
 
 class ServerTools:
-    """The object that an ``mcp server`` shares; implements
-    `vgd_kernel.toolkit.llm.tools.Toolbox`."""
+    """The object that an ``mcp server`` shares; implements `toolkit.llm.tools.Toolbox`."""
 
     def __init__(self, ctx: Context, link: Link, *, prefix: str, trusts_hints: bool) -> None:
         self.link = link

@@ -122,8 +122,7 @@ class Tool(Node):
 
 
 class WiredTool:
-    """Implements `vgd_kernel.toolkit.llm.tools.Toolbox` and an offer's `FlowTool` for a tool
-    node."""
+    """Implements `toolkit.llm.tools.Toolbox` and an offer's `FlowTool` for a tool node."""
 
     def __init__(self, ctx: Context, config: Tool) -> None:
         """Listen for returned messages and for errors."""
