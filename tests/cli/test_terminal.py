@@ -6,8 +6,8 @@ import pytest
 
 from vgd_kernel.cli.main import report
 from vgd_kernel.cli.remote import print_rows
+from vgd_kernel.cli.serve import _Lines
 from vgd_kernel.cli.terminal import visible
-from vgd_kernel.features.nodered.cli.serve import _Lines
 from vgd_kernel.model.errors import FlowError
 
 NAME = "pump\x1b[2J\r\x9b31m\u202e"

@@ -129,8 +129,8 @@ def test_nothing_heavy_is_imported_to_serve():
     heavy = ("dask", "distributed", "pandas", "jupyter_server", "IPython", "papermill", "httpx",
              "vgd_kernel.features.jobs.running", "vgd_kernel.features.nodered.editor")  # fmt: skip
     code = (
-        "import sys, vgd_kernel.app, vgd_kernel.features.nodered.cli.serve\n"
-        "import vgd_kernel.features.nodered.admin\n"
+        "import sys, vgd_kernel.app, vgd_kernel.cli.serve\n"
+        "import vgd_kernel.features.nodered.admin, vgd_kernel.features.nodered.cli.serve_flows\n"
         "from vgd_kernel.model.registry import installed\n"
         f"installed().classes; print([name for name in {heavy!r} if name in sys.modules])"
     )

@@ -1,7 +1,7 @@
 """The ``vgd`` command line: one module per subcommand, discovered by name."""
 
 TASKS = {
-    "common": ("run", "check"),
+    "common": ("run", "check", "serve"),
     "flows": ("nodes", "test", "draw", "diff", "merge", "flows"),
     "admin": ("doctor", "secret", "sandbox", "state"),
     "extend": ("new", "publish", "completion"),

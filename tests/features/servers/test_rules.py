@@ -174,7 +174,7 @@ def test_what_a_server_lacks_to_be_one_of_several_is_named(program, listen, text
 def test_one_server_imports_nothing_of_several(tmp_path):
     code = (
         "import sys, vgd_kernel.features.servers.extension, vgd_kernel.features.servers.routes\n"
-        "import vgd_kernel.features.nodered.cli.serve\n"
+        "import vgd_kernel.cli.serve, vgd_kernel.features.nodered.cli.serve_flows\n"
         "import vgd_kernel.features.deployments.service\n"
         "names = (name for name in sys.modules if 'etcd' in name or 'features.servers.' in name)\n"
         "print({name.rpartition('.')[2] for name in names} - {'client', 'extension', 'routes'})"

@@ -10,12 +10,13 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
   passwords.
 - `editor`: the canvas as a page below the admin root.
 - `processes`: distributes tabs over child processes, and presents the result as one run.
-- `cli.serve`: the command. `cli.share_process`: the entry point of a child process.
+- `cli.serve_flows`: its part of the command.
+- `cli.share_process`: the entry point of a child process.
 """
 
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("community", "servers", "tables"),
+    requires=("community", "tables"),
     exports=("admin.debug", "admin.encoding", "admin.inject", "runtime.entries"),
 )

@@ -1,3 +1,1 @@
-"""``vgd serve`` and the processes that it starts."""
-
-TASKS = {"common": ("serve",)}
+"""The flows file of ``vgd serve``, and the processes that it starts."""
