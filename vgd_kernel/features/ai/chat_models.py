@@ -17,8 +17,8 @@ from pydantic import BaseModel, ConfigDict, Field, ValidationError
 
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError, PeerError
+from vgd_kernel.toolkit.llm.models import chat_client
 from vgd_kernel.toolkit.llm.tools import Tool
-from vgd_kernel.toolkit.runtime.platform_context import platform
 
 Turn = dict[str, Any]
 """One message of a conversation, as plain data.
@@ -277,11 +277,7 @@ def model_client(ctx: Context, node: str) -> ModelClient:
     Raises:
         FlowError: There is no such node, or it did not start.
     """
-    client: ModelClient | None = ctx.shared(node)
-    if client is None:
-        label = platform(ctx).label_of(node)
-        seen = f'The chat model "{label}" is not running' if node else "No model is selected"
-        raise FlowError(f"{seen}. Select or fix the chat model in the form.")
+    client: ModelClient = chat_client(ctx, node)
     return client
 
 

@@ -17,7 +17,7 @@ from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
     requires=("ai", "tables"),
-    exports=("model", "vectors.encoders", "vectors.statements"),
+    exports=("model", "vectors.encoders"),
     public=("notebook:VectorStore",),
     libraries=("faiss", "pypdfium2", "tokenizers"),
 )

@@ -12,19 +12,19 @@ The services' methods block, so nodes call them on a dedicated thread, never on 
 
 import re
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Literal, NamedTuple, Protocol, runtime_checkable
 
 from vgd_kernel.model.errors import FlowError
+from vgd_kernel.toolkit.llm.models import DEFAULT_EMBEDDINGS as DEFAULT_EMBEDDINGS
+from vgd_kernel.toolkit.llm.models import Embedder as Embedder
+from vgd_kernel.toolkit.llm.models import Embedders
+from vgd_kernel.toolkit.llm.models import EmbeddingChoice as EmbeddingChoice
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard
 from vgd_kernel.toolkit.values.well_formed import well_formed
 
 Document = dict[str, Any]
 SearchMode = Literal["hybrid", "vectors", "words"]
-
-DEFAULT_EMBEDDINGS = "Xenova/all-MiniLM-L6-v2"
-"""all-MiniLM-L6-v2 as ONNX with int8 weights: 23 MB, 384 dimensions, English."""
 
 DEFAULT_RERANKER = "cross-encoder/ms-marco-MiniLM-L6-v2"
 DEFAULT_COLLECTION = "documents"
@@ -83,18 +83,6 @@ def citation(metadata: Mapping[str, Any]) -> str:
     return ", ".join(str(part) for part in (name, *places, metadata.get("heading")) if part)
 
 
-@dataclass(frozen=True, slots=True)
-class EmbeddingChoice:
-    kind: Literal["local", "provider", "class"] = "local"
-    model: str = DEFAULT_EMBEDDINGS
-    pooling: Literal["mean", "first"] = "mean"
-    question_prefix: str = ""
-    passage_prefix: str = ""
-    base_url: str = ""
-    api_key: str = field(default="", repr=False)
-    options: Mapping[str, Any] = field(default_factory=dict)
-
-
 class Query(NamedTuple):
     """An alternative phrasing of a question; its scores are added with this weight."""
 
@@ -107,18 +95,6 @@ def model_parts(model: str) -> tuple[str, str]:
     """Return the name of an embedding model, and the fingerprint of its settings if it has one."""
     parts = re.fullmatch(r"(.*)@([0-9a-f]{12})", model)
     return (parts[1], parts[2]) if parts else (model, "")
-
-
-class Embedder(Protocol):
-    @property
-    def model(self) -> str:
-        """Its name. If ``@`` and a fingerprint follow, they alone identify the model."""
-
-    def passages(self, texts: Sequence[str]) -> list[Any]:
-        """Return a float32 array for each text."""
-
-    def question(self, text: str) -> Any:
-        """Return the float32 array of a question."""
 
 
 class Reranker(Protocol):
@@ -181,7 +157,7 @@ class Store(Protocol):
 
 
 @runtime_checkable
-class Vectors(Protocol):
+class Vectors(Embedders, Protocol):
     """Stores and models, shared by the nodes of a process. All raise `FlowError`."""
 
     def hold(self, path: Path) -> Callable[[], None]:
@@ -204,9 +180,6 @@ class Vectors(Protocol):
 
     def stored_vectors(self, model: str, texts: Sequence[str]) -> dict[str, Any]:
         """Return the vectors that held stores already have of these texts, by text."""
-
-    def embedder(self, choice: EmbeddingChoice) -> Embedder:
-        """Return a model, downloaded if need be."""
 
     def reranker(self, model: str) -> Reranker:
         """Return a cross-encoder by its name on Hugging Face or its folder."""

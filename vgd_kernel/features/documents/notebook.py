@@ -151,7 +151,7 @@ class VectorStore:
         """
         import apsw
 
-        from vgd_kernel.features.documents.vectors.statements import bound, unshadowed
+        from vgd_kernel.system.sqlite_vectors import bound, unshadowed
 
         if isinstance(parameters, Mapping):
             values: Any = {name: bound(value) for name, value in parameters.items()}

@@ -7,13 +7,16 @@ from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
 )
+from vgd_kernel.toolkit.llm.models import Embedders
 
 
 def services(settings: Settings) -> dict[type, object]:
+    vectors = SharedVectors()
     return {
         AttachmentReader: LazyProxy(_attachment_reader),
         DocumentReader: LazyProxy(_document_reader),
-        Vectors: SharedVectors(),
+        Embedders: vectors,
+        Vectors: vectors,
     }
 
 

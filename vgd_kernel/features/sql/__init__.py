@@ -17,6 +17,4 @@ only when a database needs it.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(
-    requires=("ai", "documents", "tables"), libraries=("duckdb", "psycopg", "sqlglot")
-)
+FEATURE = Feature(requires=("tables",), libraries=("duckdb", "psycopg", "sqlglot"))

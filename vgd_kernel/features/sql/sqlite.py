@@ -18,7 +18,6 @@ import apsw.ext
 import numpy as np
 import sqlite_vec
 
-from vgd_kernel.features.documents.vectors.statements import ALIAS, bound, unshadowed
 from vgd_kernel.features.sql.functions import ModelFunctions
 from vgd_kernel.features.sql.incoming import TEMPORAL, Incoming, quoted
 from vgd_kernel.features.sql.model import Database, SqlError, read_only_error, statement_refusal
@@ -42,6 +41,7 @@ from vgd_kernel.features.tables.stored_times import (
 )
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.patches import connect_apsw, locks_are_shared
+from vgd_kernel.system.sqlite_vectors import ALIAS, bound, unshadowed
 from vgd_kernel.toolkit.security.confinement import SandboxError
 
 STEPS_PER_CHECK = 20_000

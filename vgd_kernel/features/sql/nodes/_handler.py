@@ -10,8 +10,6 @@ from functools import cache, partial
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, Literal
 
-from vgd_kernel.features.ai.chat_models import model_client
-from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.sql.incoming import is_table
 from vgd_kernel.features.sql.losses import losses
 from vgd_kernel.features.sql.model import Arguments, Database, Result, SqlError
@@ -34,6 +32,7 @@ from vgd_kernel.model import Context, Message
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.message import SENDER
+from vgd_kernel.toolkit.llm.models import EmbeddingChoice, chat_client
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
 from vgd_kernel.toolkit.runtime.circuits import Circuits
 from vgd_kernel.toolkit.runtime.folders import folder_of
@@ -222,7 +221,7 @@ class Handler:
 
     async def _complete(self, prompt: str) -> str:
         ctx = self._ctx
-        client = model_client(ctx, self._node.model)
+        client = chat_client(ctx, self._node.model)
         reply = await client.ask(ctx, [{"role": "user", "content": prompt}])
         if reply.is_truncated:  # not an error: a low limit is a common way to get one word
             ctx.status("yellow", "dot", "truncated answers")

@@ -7,10 +7,10 @@ from collections.abc import Awaitable, Callable, Sequence
 from functools import cached_property
 from typing import Any
 
-from vgd_kernel.features.documents.model import Embedder, EmbeddingChoice, Vectors
 from vgd_kernel.features.sql.model import Purpose
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.node import FindService
+from vgd_kernel.toolkit.llm.models import Embedder, Embedders, EmbeddingChoice
 from vgd_kernel.toolkit.python.libraries import import_failure
 
 MODEL_BATCH = 32
@@ -46,9 +46,9 @@ class SqlModels:
     def _embedder(self) -> Embedder:
         if self._choice is None:
             raise FlowError("The embedding model is not running. Fix it in the form.")
-        vectors: Vectors = self._service(Vectors)
+        embedders: Embedders = self._service(Embedders)
         try:
-            return vectors.embedder(self._choice)
+            return embedders.embedder(self._choice)
         except ImportError as error:
             raise FlowError(import_failure(error, "vectors")) from None
 

@@ -9,7 +9,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.sql.model import Arguments, SqlError
 from vgd_kernel.features.sql.nodes._models import SqlModels
 from vgd_kernel.features.sql.nodes._opening import located, open_database
@@ -18,6 +17,7 @@ from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError, MessageError
 from vgd_kernel.model.node import FindService
 from vgd_kernel.model.services import ConfigNodes
+from vgd_kernel.toolkit.llm.models import EmbeddingChoice
 from vgd_kernel.toolkit.security.confinement import SANDBOX_TYPE, TRUSTED, Policy
 
 if TYPE_CHECKING:
