@@ -170,7 +170,7 @@ async def start_run(
     folder = state_folder(settings, Path.cwd())
     entries = document.entries()
     secrets = SecretStore(secrets_folder(settings), registry, _external(settings))
-    resolved = await asyncio.to_thread(secrets.give, entries)
+    resolved = await asyncio.to_thread(secrets.inject, entries)
     stores = await ContextStores.open(settings.context, folder)
     persister = None
     try:

@@ -53,18 +53,18 @@ class FileIntake:
         wrap = self._saving if inspect.iscoroutinefunction(manager.save) else self._saving_blocking
         manager.save = wrap(manager.save)
 
-    async def take_out(self, entries: list[Entry], path: str) -> list[Entry]:
-        """Return the entries of a file without literal secrets; see `SecretStore.take_out`."""
+    async def extract_secrets(self, entries: list[Entry], path: str) -> list[Entry]:
+        """Return the entries of a file without literal secrets; see `SecretStore.extract`."""
         store = secret_store(installed())
-        taken = await asyncio.to_thread(store.take_out, entries, self._file(path))
+        taken = await asyncio.to_thread(store.extract, entries, self._file(path))
         await self._propagate(taken if taken != entries else [])
         return taken
 
-    async def take_out_of_file(self, content: bytes, path: str) -> bytes:
+    async def extract_from_file(self, content: bytes, path: str) -> bytes:
         """Return a file's content, with literal secrets removed if it is a flow."""
         if not path.lower().endswith(".json"):
             return content
-        taken, changed = await asyncio.to_thread(self._take_out_of_file, content, path)
+        taken, changed = await asyncio.to_thread(self._extract_from_file, content, path)
         await self._propagate(changed)
         return taken
 
@@ -103,11 +103,11 @@ class FileIntake:
     def _file(self, path: str) -> Path:
         return Path(getattr(self._manager, "root_dir", ""), path.strip("/"))
 
-    def _take_out_of_file(self, content: bytes, path: str) -> tuple[bytes, list[Entry]]:
+    def _extract_from_file(self, content: bytes, path: str) -> tuple[bytes, list[Entry]]:
         """Return the new content, and its entries if it has changed."""
         file = self._file(path)
         try:
-            taken = secret_store(installed()).take_out_of_file(content, file)
+            taken = secret_store(installed()).extract_from_file(content, file)
         except VgdError as error:
             raise web.HTTPError(500, "Cannot store the secrets in %s: %s", path, error) from None
         return taken, [] if taken is content else flow_in(taken, file)
@@ -121,7 +121,7 @@ class FileIntake:
             else:
                 saved = None
             content = _content(model, path)
-            if content is None or (taken := await self.take_out_of_file(content, path)) is content:
+            if content is None or (taken := await self.extract_from_file(content, path)) is content:
                 return saved or await save(model, path)
             return await save(_with_content(model, taken), path)
 
@@ -136,7 +136,7 @@ class FileIntake:
             else:
                 saved = None
             if (content := _content(model, path)) is not None:
-                taken, changed = self._take_out_of_file(content, path)
+                taken, changed = self._extract_from_file(content, path)
                 if taken is not content:
                     self._tasks.spawn(self._propagate(changed))
                     return save(_with_content(model, taken), path)

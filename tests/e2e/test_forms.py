@@ -142,7 +142,7 @@ from vgd_kernel.app import secret_store
 def requests(entries):
     return [each for each in entries if each["type"] == "http request"]
 def passwords():
-    given = requests(secret_store(flow.registry).give(flow.entries()))
+    given = requests(secret_store(flow.registry).inject(flow.entries()))
     return [each.get("credentials", {}).get("password") for each in given]
 while not all(passwords()):  # the kernel may still be copying
     time.sleep(0.05)

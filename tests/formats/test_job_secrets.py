@@ -53,7 +53,7 @@ async def test_a_password_leaves_the_store_and_the_files_of_old_runs(stored, sit
             await platform[Schedule].runs(old["job"]),
         )
         assert job.parameters == run.parameters
-        assert platform.secrets.with_variables(job.parameters) == old["parameters"]
+        assert platform.secrets.resolve_variables(job.parameters) == old["parameters"]
         assert not platform.store[JobTable].unmigrated()
         assert "done" in (await platform[Schedule].log(job.id, run.id))["text"]
         files = [file for file in stored.work.parent.rglob("*") if file.is_file()]
@@ -97,6 +97,6 @@ async def test_the_secret_parameters_of_a_flow_move_too(stored, site, name):
     async with run_platform(stored.work, site, store={"state_dir": stored.state}) as platform:
         (run,) = await platform[Schedule].runs(old["job"])
         assert (await platform[Schedule].get(run.job)).parameters == run.parameters
-        assert platform.secrets.with_variables(run.parameters) == values
+        assert platform.secrets.resolve_variables(run.parameters) == values
         files = [file for file in stored.work.parent.rglob("*") if file.is_file()]
         assert [file for file in files if PASSWORD.encode() in file.read_bytes()] == []

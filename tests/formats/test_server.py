@@ -70,7 +70,7 @@ async def test_a_deployment_has_its_revisions_and_counts_on_from_its_state(platf
     assert (status["state"], status["revision"], status["owner"]) == ("stopped", 2, "ada")
     revisions = sorted(await deployments.revisions("plant"), key=lambda each: each.number)
     assert [by_id(each.flow)["count"]["name"] for each in revisions] == ["first", "Zähler"]
-    assert platform.secrets.with_variables(revisions[1].environment) == {"SITE": "north"}
+    assert platform.secrets.resolve_variables(revisions[1].environment) == {"SITE": "north"}
     assert totals(deployments) == [3, 7]
 
     await start_plant(platform, site)
@@ -94,7 +94,7 @@ async def test_each_revision_names_its_own_secret_and_holds_none(platform):
     for number in (1, 2):
         flow = (await platform[Deployments].revision("plant", number)).flow
         assert "made-up" not in json.dumps(flow)
-        credentials = by_id(platform.secrets.give(flow))["fetch"]["credentials"]
+        credentials = by_id(platform.secrets.inject(flow))["fetch"]["credentials"]
         assert credentials == {"user": "ada", "password": f"made-up-{number}"}
     platform.secrets.set("other", {"user": "bob"})
     assert platform.secrets.export()["other"] == {"user": "bob", "password": "made-up-3"}
@@ -292,7 +292,7 @@ async def test_a_revision_has_its_device_values_and_files(stored):
     with closing(Store(stored.apart / "store")) as store:
         table = store[DeploymentTable]
         references = table.revision("fleet", 1).devices.of("press")
-        assert table.secrets.with_variables(references)["LINE"] == "2"
+        assert table.secrets.resolve_variables(references)["LINE"] == "2"
         assert store[BundleTable].get(hashlib.sha256(b"limit").hexdigest()) == b"limit"
 
 

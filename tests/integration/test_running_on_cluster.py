@@ -143,7 +143,7 @@ async def test_a_notebook_on_a_worker_gets_its_secrets_and_masks_them(
     runner = Runner(FLOW_COMMAND, os.environ, cluster)
     secrets = SecretStore(tmp_path / "of the server", installed())
     secrets.set("warehouse", {"value": "Zq7-named"})
-    runner.give = secrets.for_other_machine
+    runner.give = secrets.inject_for_remote
     code = """import vgd_kernel as vgd
 print(both := db_password + vgd.secret("warehouse"))
 vgd.result("reversed", both[::-1])"""

@@ -64,11 +64,11 @@ def warnings(**fields):
 def test_a_token_is_reported_and_moved_and_a_run_gets_it_back(tmp_path, fields, secret):
     assert warnings(**fields)
     store, flow = SecretStore(tmp_path, installed()), [{"id": "n", "type": "alien", **fields}]
-    moved = store.take_out(flow, "test")
+    moved = store.extract(flow, "test")
     assert secret not in json.dumps(moved)
     assert not warnings(**moved[0])
-    assert store.take_out(moved, "test") == moved
-    assert store.give(moved) == flow
+    assert store.extract(moved, "test") == moved
+    assert store.inject(moved) == flow
 
 
 @pytest.mark.parametrize(

@@ -51,7 +51,7 @@ def test_a_flow_file_for_a_user_or_a_job_names_its_secrets_and_finds_them_here(k
         assert "hunter2" not in text
         loaded = Flow.load(kernel.folder / name)
         assert [problem for problem in loaded.check() if "no stored secret" in problem.seen] == []
-        given = secret_store(loaded.registry).give(loaded.entries())
+        given = secret_store(loaded.registry).inject(loaded.entries())
         assert given[1]["credentials"] == {"password": SECRET}
         assert given[1]["url"] == f"http://ada:{SECRET}@old/"
 
@@ -76,7 +76,7 @@ def test_a_secret_that_is_entered_on_the_canvas_is_stored_and_the_next_kernel_ha
     assert "-on-canvas" not in kernel.file.read_text()
     flow = kernel.cell(request(), "a")
     flow.settle()
-    given = {entry["id"]: entry for entry in secret_store(flow.registry).give(flow.entries())}
+    given = {entry["id"]: entry for entry in secret_store(flow.registry).inject(flow.entries())}
     assert given["one"]["url"] == "http://bob:typed-on-canvas@new/"
     assert given["two"]["credentials"] == {"password": "pasted-on-canvas"}
 

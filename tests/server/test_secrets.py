@@ -43,7 +43,7 @@ async def test_a_worker_masks_a_stored_secret_whatever_its_variable_is_called(ca
 
 async def test_a_secret_that_is_set_is_not_recorded_in_data(call, keeper):
     await call("PUT", "/secrets/{id}", id="w", body={"values": {"value": "south9gate"}}, expect=204)
-    (await keeper.get()).secrets.give([{"id": "n", "type": "", "payload": "${secret:w}"}])
+    (await keeper.get()).secrets.inject([{"id": "n", "type": "", "payload": "${secret:w}"}])
     assert "south9gate" not in encode({"payload": ["south9gate"]}, 1000)[0]
 
 
@@ -52,7 +52,7 @@ async def test_a_value_that_is_set_is_encoded_and_one_that_is_copied_is_not(call
     for values, query in (({}, "a%2Bb%26c"), ({EXACT: ""}, "a+b&c")):
         body = {"values": {"value": "a+b&c", **values}}
         await call("PUT", "/secrets/{id}", id="w", body=body, expect=204)
-        assert store.give([node])[0]["url"] == f"/a?k={query}"
+        assert store.inject([node])[0]["url"] == f"/a?k={query}"
         assert await call("GET", "/secrets") == {"secrets": [{"node": "w", "names": ["value"]}]}
 
 

@@ -244,7 +244,7 @@ class BaseFlow(FlowDocument):
         """
         document = self._with_snapshots()
         entries = document.entries()
-        taken = self._take_out(entries, file or Path(f"{self.name}.flow.json"))
+        taken = self._extract_secrets(entries, file or Path(f"{self.name}.flow.json"))
         return document if taken == entries else FlowDocument(taken)
 
     @cached_property
@@ -271,10 +271,10 @@ class BaseFlow(FlowDocument):
         entries = list(self.by_id().values())
         return FlowDocument(self._program.with_fresh_ids(entries) if self._program else entries)
 
-    def _take_out(self, entries: list[Entry], file: Path) -> list[Entry]:
+    def _extract_secrets(self, entries: list[Entry], file: Path) -> list[Entry]:
         from vgd_kernel.app import secret_store
 
-        return secret_store(self.registry).take_out(entries, file)
+        return secret_store(self.registry).extract(entries, file)
 
     # Text forms
 
@@ -688,7 +688,9 @@ class BaseFlow(FlowDocument):
             other = FlowDocument.from_json(Path(other).read_text(encoding="utf-8"))
         self.take_edits()
         file = Path(self.revision_key)
-        before, now = (self._take_out(without_snapshots(each), file) for each in (other, self))
+        before, now = (
+            self._extract_secrets(without_snapshots(each), file) for each in (other, self)
+        )
         return Differences(differences(before, now))
 
     @property

@@ -116,7 +116,7 @@ class CanvasBackend:
             },
             FlowFiles(self.services).questions(),
             editor_questions(flow.registry, self.secrets, self._own_place),
-            choice_questions(flow.registry, self.secrets.give, self.services),
+            choice_questions(flow.registry, self.secrets.inject, self.services),
             _revision_questions(flow),
             self.copies.questions(),
             edit_questions(flow),
@@ -339,7 +339,7 @@ class CanvasBackend:
 
     def _own_place(self, place: str) -> str:
         users = [place_of(entry) for entry in self.flow.entries() if marked(entry)].count(place)
-        return self.secrets.own_place(place, self.flow._secret_owners(), users=users)
+        return self.secrets.claim_id(place, self.flow._secret_owners(), users=users)
 
     async def _reach(self, flow: list[Any], sandbox: bool | None = None) -> dict[str, Any]:
         """Return the paths and hosts that a flow being imported would access."""

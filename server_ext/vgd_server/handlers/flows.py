@@ -160,7 +160,9 @@ class FlowHandler(VGDHandler):
         return await self._secretless(FlowDocument.from_json(await self._load_text(path)), path)
 
     async def _secretless(self, document: FlowDocument, path: str) -> FlowDocument:
-        return FlowDocument(await self.settings["vgd_intake"].take_out(document.entries(), path))
+        return FlowDocument(
+            await self.settings["vgd_intake"].extract_secrets(document.entries(), path)
+        )
 
     async def _load_text(self, path: str) -> str:
         if not await ensure_async(self.contents_manager.file_exists(path)):

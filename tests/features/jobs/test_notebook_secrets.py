@@ -130,7 +130,7 @@ async def test_a_trigger_passes_a_secret_by_reference(tmp_path, target):
         await platform[Schedule].trigger_topic("keys", "Zq7-event")
         (run,) = await platform[Schedule].runs(made.id)
         assert "Zq7" not in str(run)
-        assert platform.secrets.with_variables(run.parameters) == {"db_password": "Zq7-event"}
+        assert platform.secrets.resolve_variables(run.parameters) == {"db_password": "Zq7-event"}
 
 
 @pytest.mark.parametrize("value", ['Zq7p@ss w\\rd&"x', "Zq7Tr0ub&dor'3<", "Zq7" + "f3a9c1d2" * 8])

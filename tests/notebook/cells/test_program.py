@@ -780,7 +780,7 @@ def test_a_typed_secret_gets_a_place_of_its_own(notebook):
     )
     store.set("mqtt-broker", {"password": "of another notebook"})
     assert "hunter" not in book.code
-    given = {entry["id"]: entry for entry in store.give(book.fresh().entries())}
+    given = {entry["id"]: entry for entry in store.inject(book.fresh().entries())}
     assert given["mqtt-broker"]["credentials"] == {"password": "hunter2"}
     assert given["http-request"]["url"] == "http://ada:hunter3@localhost/"
 
@@ -805,7 +805,7 @@ def test_a_secret_typed_in_a_copy_leaves_the_original_alone(notebook, monkeypatc
         book.draw(lambda c: c.set("http-request", vgd=own))
 
     def passwords(entries):
-        entries = secret_store(original.flow.registry).give(entries)
+        entries = secret_store(original.flow.registry).inject(entries)
         return [each["credentials"]["password"] for each in entries if "credentials" in each]
 
     original = opened("a.ipynb", f"{HEAD}flow.http_request()")

@@ -69,12 +69,12 @@ def as_run(entry):
     ],
 )  # fmt: skip
 def test_a_secret_leaves_the_entry_and_a_run_gets_it_back(store, entry):
-    (taken,) = store.take_out([entry], "scope")
+    (taken,) = store.extract([entry], "scope")
     assert "s3cr" not in json.dumps(taken)
     assert store.missing([taken]) == []
-    assert as_run(store.give([taken])[0]) == as_run(entry)
+    assert as_run(store.inject([taken])[0]) == as_run(entry)
     stored = store.export()
-    assert store.take_out([entry], "scope") == store.take_out([taken], "other") == [taken]
+    assert store.extract([entry], "scope") == store.extract([taken], "other") == [taken]
     assert store.export() == stored
 
 
@@ -102,17 +102,17 @@ def test_a_secret_leaves_the_entry_and_a_run_gets_it_back(store, entry):
     ],
 )
 def test_what_is_no_literal_secret_stays_and_needs_no_store(store, entry):
-    assert store.take_out([entry], "scope")[0] is entry
+    assert store.extract([entry], "scope")[0] is entry
     assert not store.folder.exists()
 
 
 def password_of(store, entry):
-    return store.give([entry])[0]["credentials"]["password"]
+    return store.inject([entry])[0]["credentials"]["password"]
 
 
 def test_each_password_of_one_node_keeps_its_own_place(store):
     def take(password, scope="a"):
-        return store.take_out([node(credentials={"password": password})], scope)[0]
+        return store.extract([node(credentials={"password": password})], scope)[0]
 
     first, second, elsewhere = take("one"), take("two"), take("one", "b")
     store.set(elsewhere["vgd"]["secretsOf"], {"password": "rotated"})
@@ -122,41 +122,41 @@ def test_each_password_of_one_node_keeps_its_own_place(store):
 
 
 def test_a_new_literal_replaces_one_that_was_moved_and_the_others_stay(store):
-    (saved,) = store.take_out([node(credentials={"user": "ada", "password": "old"})], "a")
+    (saved,) = store.extract([node(credentials={"user": "ada", "password": "old"})], "a")
     changed = saved | {"credentials": {"password": "new"}}
-    for entry in (changed, *store.take_out([changed], "a")):
-        assert store.give([entry])[0]["credentials"] == {"user": "ada", "password": "new"}
+    for entry in (changed, *store.extract([changed], "a")):
+        assert store.inject([entry])[0]["credentials"] == {"user": "ada", "password": "new"}
     assert password_of(store, saved) == "old"
 
 
 def test_what_was_typed_into_a_form_goes_before_a_literal_and_can_be_rotated(store):
     entry = node(credentials={"user": "s3cr", "password": "s3cr"}, vgd={"secrets": ["password"]})
-    (taken,) = store.take_out([entry], "a")
+    (taken,) = store.extract([entry], "a")
     store.set("n", {"password": "typed"})
     assert "s3cr" not in json.dumps(taken)
-    assert store.give([taken])[0]["credentials"] == {"user": "s3cr", "password": "typed"}
+    assert store.inject([taken])[0]["credentials"] == {"user": "s3cr", "password": "typed"}
 
 
 def test_a_lost_reference_is_reported_and_can_be_set(store):
     entry = node(broker="mqtt://ada:${secret:lost}@plant")
     assert "vgd secret set lost value" in str(store.missing([entry])[0])
     with pytest.raises(PlatformError, match="no stored secret"):
-        store.give([entry])
+        store.inject([entry])
     store.set("lost", {"value": r"\1"})
-    assert store.give([entry])[0]["broker"] == r"mqtt://ada:\1@plant"
+    assert store.inject([entry])[0]["broker"] == r"mqtt://ada:\1@plant"
 
 
 def test_another_machine_gets_a_flow_that_needs_no_store(store, tmp_path):
     entry = node(credentials={"password": SECRET}, broker=f"mqtt://a:{SECRET}@plant")
-    (sent,) = store.for_other_machine(store.take_out([entry], "a"))
+    (sent,) = store.inject_for_remote(store.extract([entry], "a"))
     assert as_run(sent) == as_run(entry)
     assert SecretStore(tmp_path / "other", installed()).missing([sent]) == []
 
 
 def test_a_file_keeps_its_formatting_and_json_data_is_left_alone(store):
     text = '[{"id":"t",  "type":"tab"},\r\n {"id":"n","type":"x","url":"ws://a:s3cr@b"}]\r\n'
-    taken = store.take_out_of_file(text.encode(), Path("a.flow.json")).decode()
+    taken = store.extract_from_file(text.encode(), Path("a.flow.json")).decode()
     (reference,) = store.names()
     assert taken == text.replace("s3cr", f"${{secret:{reference}}}")
     for name, content in (("data.json", text), ("a.flow.json", text[:-5])):
-        assert store.take_out_of_file(content.encode(), Path(name)) == content.encode()
+        assert store.extract_from_file(content.encode(), Path(name)) == content.encode()

@@ -72,7 +72,7 @@ async def test_a_server_migrates_the_revisions_of_an_earlier_release(tmp_path, r
             flows = [*(each.flow for each in stored), platform.revisions.entries("/a.flow.json", 1)]
             assert "plain-" not in json.dumps(flows)
             for entries, password in zip(flows, ("plant1", "plant2", "file"), strict=True):
-                (given,) = platform.secrets.give(entries)
+                (given,) = platform.secrets.inject(entries)
                 assert given.items() >= flow(password)[0].items()
             assert [each.environment for each in stored] == [
                 {"TOKEN": "plain-variable1"}, {"TOKEN": "plain-variable2"},

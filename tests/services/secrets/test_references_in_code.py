@@ -29,7 +29,7 @@ def filled(tmp_path):
     def fill(value, type, **fields):
         store = SecretStore(tmp_path, installed())
         store.set("pw", {"value": value})
-        return store.give([{"id": "n", "type": type, **fields}])[0]
+        return store.inject([{"id": "n", "type": type, **fields}])[0]
 
     return fill
 
@@ -90,7 +90,7 @@ def entered(tmp_path):
         store = SecretStore(tmp_path, installed())
         store.set("pw", {"value": value, EXACT: "1"})
         entry = json.loads(json.dumps(fields).replace("REF", "${secret:pw}"))
-        return store.give([{"id": "n", "type": type, **entry}])[0]
+        return store.inject([{"id": "n", "type": type, **entry}])[0]
 
     return fill
 
@@ -140,5 +140,5 @@ def test_an_entered_value_arrives_from_sql_templates_and_typed_json(entered, val
 def test_text_that_was_cut_out_of_a_url_is_put_back_as_written(tmp_path):
     store = SecretStore(tmp_path, installed())
     flow = [{"id": "n", "type": "http request", "url": "http://a:b%40c!@d/?api_key=Zq7+a/b%3D="}]
-    assert "Zq7" not in str(taken := store.take_out(flow, "a"))
-    assert store.give(taken) == flow
+    assert "Zq7" not in str(taken := store.extract(flow, "a"))
+    assert store.inject(taken) == flow

@@ -20,14 +20,14 @@ def store(tmp_path):
 
 def test_an_entry_gets_the_secrets_that_it_is_marked_to_have(store):
     store.set("n", {"user": "ada", "password": SECRET})
-    given = store.give([marked("n", "password"), {"id": "o", "type": "debug"}])
+    given = store.inject([marked("n", "password"), {"id": "o", "type": "debug"}])
     assert [entry.get("credentials") for entry in given] == [{"password": SECRET}, None]
 
 
 def test_another_store_of_the_same_folder_has_them_too(store, tmp_path):
     store.set("n", {"password": SECRET})
     again = SecretStore(tmp_path / "secrets", installed())
-    assert again.give([marked("n", "password")])[0]["credentials"] == {"password": SECRET}
+    assert again.inject([marked("n", "password")])[0]["credentials"] == {"password": SECRET}
 
 
 def test_no_file_holds_the_text_and_only_the_user_can_read_them(store, tmp_path):
@@ -48,20 +48,20 @@ def test_copies_of_nodes_get_the_secrets_of_their_originals(store):
         "o": [],
     }
     store.set("n", {"password": "another"})
-    assert store.give([marked("m", "password")])[0]["credentials"] == {"password": SECRET}
+    assert store.inject([marked("m", "password")])[0]["credentials"] == {"password": SECRET}
 
 
 def test_an_empty_text_removes_one_and_others_stay(store):
     store.set("n", {"user": "ada", "password": SECRET})
     store.set("n", {"user": ""})
-    given = store.give([marked("n", "user", "password")])
+    given = store.inject([marked("n", "user", "password")])
     assert given[0]["credentials"] == {"password": SECRET}
 
 
 def test_a_node_of_a_subflow_has_them_in_its_environment(store):
     store.set("n", {"TOKEN": SECRET})
     entry = marked("n", "TOKEN", type="subflow:s", env=[{"name": "A", "type": "str", "value": "b"}])
-    assert store.give([entry])[0]["env"] == [
+    assert store.inject([entry])[0]["env"] == [
         {"name": "A", "type": "str", "value": "b"},
         {"name": "TOKEN", "type": "cred", "value": SECRET},
     ]
@@ -72,7 +72,7 @@ def test_a_tab_and_a_global_config_have_them_in_their_rows(store):
     row = {"name": "TOKEN", "type": "cred", "value": ""}
     for id, kind in (("t", "tab"), ("g", "global-config")):
         store.set(id, {"TOKEN": SECRET})
-        given = store.give([marked(id, "TOKEN", type=kind, env=[row])])
+        given = store.inject([marked(id, "TOKEN", type=kind, env=[row])])
         assert given[0]["env"] == [{**row, "value": SECRET}]
 
 
@@ -82,7 +82,7 @@ def test_a_key_that_does_not_fit_is_said_and_nothing_is_overwritten(store, tmp_p
     before = file.read_bytes()
     (tmp_path / "secrets" / "secrets.key").write_text("0" * 64)
     for work in (
-        lambda: store.give([marked("n", "password")]),
+        lambda: store.inject([marked("n", "password")]),
         lambda: store.set("n", {"password": "other"}),
     ):
         with pytest.raises(PlatformError, match=r"cannot be decrypted with the secrets\.key"):
@@ -93,7 +93,7 @@ def test_a_key_that_does_not_fit_is_said_and_nothing_is_overwritten(store, tmp_p
 
 def test_flows_without_marks_need_no_store(tmp_path):
     entries = [{"id": "o", "type": "debug"}]
-    assert SecretStore(tmp_path / "never", installed()).give(entries) == entries
+    assert SecretStore(tmp_path / "never", installed()).inject(entries) == entries
     assert not (tmp_path / "never").exists()
 
 
@@ -103,3 +103,11 @@ def test_names_are_told_and_a_node_is_forgotten(store):
     assert store.names() == {"n": ["password", "user"], "o": ["TOKEN"]}
     store.set("n", None)
     assert store.names() == {"o": ["TOKEN"]}
+
+
+def test_the_method_names_of_released_versions_still_work(tmp_path):
+    store = SecretStore(tmp_path, installed())
+    entry = {"id": "n", "type": "http request", "credentials": {"password": SECRET}}
+    extracted = store.take_out([entry], "scope")
+    assert SECRET not in str(extracted)
+    assert store.give(extracted)[0]["credentials"] == {"password": SECRET}

@@ -27,9 +27,9 @@ def with_own_secrets(server: BaseClient, entries: list[Entry]) -> list[Entry]:
     lacking = set(store.used_by(moved))
     with contextlib.suppress(VgdError):  # a guest may not list them
         lacking -= {each["node"] for each in server.secrets()} if lacking else set()
-    values = {name: store.named(name) for name in lacking.intersection(references_in(moved))}
+    values = {name: store.get(name) for name in lacking.intersection(references_in(moved))}
     entries = [
-        store.with_own_secrets(e) if has_moved_mark(e) and place_of(e) in lacking else e
+        store.inline_credentials(e) if has_moved_mark(e) and place_of(e) in lacking else e
         for e in entries
     ]
     exact = [place for place, own in store.used_by(moved).items() if EXACT in own]

@@ -85,7 +85,7 @@ def setup(platform: Platform) -> Hooks:
     )
     platform.provide(deployments=deployments)
     controller = deployments.controller
-    controller.give = platform.secrets.give
+    controller.give = platform.secrets.inject
     controller.trust = trust
     if isinstance(deployments.cluster, DaskCluster):
         deployments.cluster.uplinks = controller.uplinks

@@ -321,7 +321,7 @@ class Deployments:
                 "underscores, starting with a letter or digit."
             )
         table = self._store[DeploymentTable]
-        entries = await asyncio.to_thread(table.take_out, name, FlowDocument(flow).entries())
+        entries = await asyncio.to_thread(table.extract_secrets, name, FlowDocument(flow).entries())
         async with self.rollouts.changing(name), self.gateway.admitting(name) as admit_routes:
             self.rollouts.refuse_during(name)
             note, devices = "", DeviceValues()

@@ -42,7 +42,7 @@ def _definitions(
 
     def secret(place: str, name: str, value: str) -> list[Any]:
         with contextlib.suppress(PlatformError):  # then no run gets it either
-            value = (name == VALUE and platform.secrets.named(place)) or value
+            value = (name == VALUE and platform.secrets.get(place)) or value
         password = "" if "user" in name.lower() else value
         return StoredSecret([{"headers": value, "password": password}, value])
 

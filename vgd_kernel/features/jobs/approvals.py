@@ -281,7 +281,7 @@ class Approvals:
         text = text_of(target := self._root / job.target)
         if self._secrets is None:
             return text
-        return self._secrets.take_out_of_file(text.encode(), target, f"job:{job.id}").decode()
+        return self._secrets.extract_from_file(text.encode(), target, f"job:{job.id}").decode()
 
     def _uses(self, job: Job, text: str) -> dict[str, str]:
         files = used_files(self._root / job.target, text, self._root)

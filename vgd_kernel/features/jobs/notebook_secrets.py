@@ -53,7 +53,9 @@ def with_references(store: SecretStore, values: Mapping[str, Any]) -> dict[str, 
         is_plain = not is_reference(name, value) and secrets_in(value, name)
         return reference(intake, name, value) if is_plain else value
 
-    return store.take_in(PREFIX, lambda intake: {k: move(intake, k, v) for k, v in values.items()})
+    return store.extract_with(
+        PREFIX, lambda intake: {k: move(intake, k, v) for k, v in values.items()}
+    )
 
 
 def reference(intake: Intake, name: str, value: Any) -> str:
@@ -66,7 +68,7 @@ def reference(intake: Intake, name: str, value: Any) -> str:
 def revealed(store: SecretStore | None, values: Mapping[str, Any]) -> dict[str, Any]:
     """Return parameters with the values of their references, except those that are lost."""
     references = {name: value for name, value in values.items() if is_reference(name, value)}
-    texts = store.with_variables(references) if store else {}
+    texts = store.resolve_variables(references) if store else {}
     return dict(values) | {
         name: json.loads(text) if f"{_JSON}-" in references[name] else text
         for name, text in texts.items()

@@ -68,7 +68,7 @@ def setup(platform: Platform) -> Hooks:
         ),
     )
     runner.cache = Cache.of(settings)
-    runner.give = platform.secrets.for_other_machine
+    runner.give = platform.secrets.inject_for_remote
     schedule = Schedule(
         store,
         runner,

@@ -511,7 +511,7 @@ def stored_parameters(
     with contextlib.suppress(TargetError):  # an old job's file may be gone
         declared = secret_parameters(read_flow(target).entries())
     declared |= {name for name, text in texts.items() if is_named_secret(name, text)}
-    return dict(values) | store.take_in(
+    return dict(values) | store.extract_with(
         target,
         lambda intake: {
             k: intake.parameter(k, v, is_secret=k in declared) for k, v in texts.items()
@@ -526,8 +526,8 @@ def stored_notify(store: SecretStore, notify: Notify) -> Notify:
     """
     if is_apprise_receiver(notify.to) and not references_in(notify.to):
         scheme, _, rest = notify.to.strip().partition("://")
-        reference = store.take_in("notifications", lambda intake: intake.reference("to", rest))
+        reference = store.extract_with("notifications", lambda intake: intake.reference("to", rest))
         prefix = PREFIX if scheme == "https" else ""
         return notify.model_copy(update={"to": f"{prefix}{scheme}://{reference}"})
-    moved = store.take_in("notifications", lambda intake: intake.fields({"to": notify.to}, ""))
+    moved = store.extract_with("notifications", lambda intake: intake.fields({"to": notify.to}, ""))
     return notify.model_copy(update=moved)

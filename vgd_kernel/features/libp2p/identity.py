@@ -49,7 +49,7 @@ def take_identity(folder: Path, name: str) -> Identity:
         )
     try:
         entry = {"id": place, "type": "vgd:libp2p-peer", "vgd": {"secrets": _NAMES}}
-        secrets = dict(store.give([entry])[0].get("credentials") or {})
+        secrets = dict(store.inject([entry])[0].get("credentials") or {})
         if secrets.keys() != set(_NAMES):
             secrets = {"key": _new_key(), **secrets, **_new_certificate()}
             store.set(place, secrets)

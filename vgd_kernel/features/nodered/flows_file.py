@@ -144,7 +144,7 @@ def _with_stored_secrets(store: SecretStore, entry: Entry) -> Entry:
     try:
         for problem in store.missing([entry]):
             logger.error("%s", problem)
-        return store.give([entry])[0]
+        return store.inject([entry])[0]
     except PlatformError as error:  # the other nodes run
         logger.error('Node "%s" is starting without its secrets: %s', entry["id"], error)
         return entry

@@ -273,7 +273,7 @@ class Program(Recorder):
                 continue
             is_typed = "vgd" in keys and marked(entry) and not has_moved_mark(entry)
             if is_typed:
-                entry = secret_store(registry).with_own_secrets(entry)
+                entry = secret_store(registry).inline_credentials(entry)
             if is_typed or keys & {"credentials", "env"}:
                 name = re.sub(r"\W+", "-", entry["type"])
                 entry = intake.mark(entry | {"id": name}) | {"id": id}
@@ -414,7 +414,7 @@ class Program(Recorder):
         """Store the secrets that a plan's code refers to, as `commit` does."""
         if plan._secrets:
             owner = self.flow._secret_owners()[0]
-            secret_store(self.flow.registry).add_places(plan._secrets, owner)
+            secret_store(self.flow.registry).set_many(plan._secrets, owner)
 
     def _entries_of(self, draft: Draft) -> list[Entry]:
         replay = self._replay if self._replay and self._replay.draft is draft else Replay(draft)

@@ -389,7 +389,7 @@ class EditTracker:
             return moved | intake.fields({"credentials": fields["credentials"]}, "")  # one value
 
         try:
-            return secret_store(self.flow.registry).take_in(f"canvas:{self.flow.name}", move)
+            return secret_store(self.flow.registry).extract_with(f"canvas:{self.flow.name}", move)
         except PlatformError as error:
             logging.getLogger(__name__).warning(
                 "A secret entered on the canvas was not saved: %s", error

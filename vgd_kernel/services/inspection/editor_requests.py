@@ -48,7 +48,7 @@ def export_questions(registry: Registry) -> Mapping[str, Ask]:
 def editor_questions(
     registry: Registry, secrets: SecretWriter, own_place: Callable[[str], str] = str
 ) -> Mapping[str, Ask]:
-    """Return the questions of an editor; ``own_place`` is `SecretStore.own_place` for its flow."""
+    """Return the questions of an editor; ``own_place`` is `SecretStore.claim_id` for its flow."""
 
     async def keep_secrets(node: str, type: str, values: Any, place: str = "") -> str | None:
         """Store a node's secrets; an empty string removes one. Return its place if that is new."""

@@ -89,7 +89,7 @@ class RevisionStore:
         rows = self._database.read("SELECT path, number FROM flow_revision WHERE NOT secretless")
         for path, number in rows:
             before = self._stored(path, number)
-            if (after := self._secrets.take_out(before, path)) != before:
+            if (after := self._secrets.extract(before, path)) != before:
                 document = FlowDocument(after)
                 text = zlib.compress(document.to_json().encode())
                 with self._database.transaction() as connection:
@@ -116,7 +116,7 @@ class RevisionStore:
         Raises:
             FlowSyntaxError: The entries are not a valid flow.
         """
-        document = FlowDocument(self._secrets.take_out(FlowDocument(entries).entries(), path))
+        document = FlowDocument(self._secrets.extract(FlowDocument(entries).entries(), path))
         text = document.to_json()
         nodes = sum("x" in entry for entry in document)
         with self._database.transaction() as connection:
@@ -146,7 +146,7 @@ class RevisionStore:
         Raises:
             UnknownRevisionError: There is none of this number.
         """
-        return self._secrets.take_out(self._stored(path, number), path)
+        return self._secrets.extract(self._stored(path, number), path)
 
     def _stored(self, path: str, number: int) -> list[Entry]:
         rows = self._database.read(

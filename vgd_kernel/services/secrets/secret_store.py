@@ -6,8 +6,9 @@ Node-RED's credentials (`cipher`), with a generated key that only the user can r
 secrets out of backups and searches of flow folders, but not from anyone who can read the user's
 home directory. Kernels and the server share the file, with a lock for writers.
 
-Every flow that is saved, deployed or committed first passes through `SecretStore.take_out`; see
-`intake`.
+Every flow that is saved, deployed or committed first passes through `SecretStore.extract`; see
+`intake`. `SecretStore.inject` is the inverse, for a run. A *place* is the ID under which a set of
+secrets is stored, which need not be the ID of a node.
 
 A deleted node's secrets are retained, because an undo, revision, file copy or deployment may still
 need them. Users remove them in the node's form or with ``vgd secret rm``.
@@ -66,6 +67,8 @@ Owner = tuple[Path, str]
 
 
 class SecretStore:
+    """Extracts the secrets from flows that are stored, and injects them into flows that run."""
+
     def __init__(
         self, folder: Path, registry: Registry, external: ExternalSecrets | None = None
     ) -> None:
@@ -97,8 +100,10 @@ class SecretStore:
             stored = self._read()
             before = stored.pop(node, {})
             changed = {} if values is None else {**before, **values}
-            if remaining := {name: text for name, text in changed.items() if text != ""}:
+            remaining = {name: text for name, text in changed.items() if text != ""}
+            if remaining:
                 stored[node] = remaining
+            # Retained messages may still contain a replaced value, so it must stay masked.
             former = stored.get(_FORMER, {})
             if not node.startswith((PARAMETERS, VARIABLES)):
                 for name, text in before.items():
@@ -109,28 +114,33 @@ class SecretStore:
             if remaining != before:
                 self._write(stored)
 
-    def own_place(self, place: str, owners: Sequence[Owner], *, users: int = 1) -> str:
+    def claim_id(self, place: str, owners: Sequence[Owner], *, users: int = 1) -> str:
         """Return where a form may store secrets: a new place if this one is another flow's.
 
         The form's flow is known as any of ``owners``, and ``users`` of its nodes name the place.
         """
         with self.locked():
-            is_own = users > 0 or place not in self._view()
+            is_own = users > 0 or place not in self._read_cached()
             if recorded := self._owners().get(place):
-                was_moved = not Path(recorded[0]).exists()
-                files = [str(f.expanduser().resolve()) for f, name in owners if name == recorded[1]]
-                is_own = bool(files) and (was_moved or recorded[0] in files)
+                owner_file, owner_name = recorded
+                files = [
+                    str(file.expanduser().resolve()) for file, name in owners if name == owner_name
+                ]
+                # A flow that was moved keeps its secrets. A copy, whose original still exists,
+                # must not overwrite them.
+                was_moved = not Path(owner_file).exists()
+                is_own = bool(files) and (was_moved or owner_file in files)
             if not is_own or users > 1:
                 node, at, _ = place.partition("@")
                 place = node + (at or "-") + secrets.token_hex(8)
-            self._record([place], owners[0])
+            self._record_owner([place], owners[0])
         return place
 
     def _owners(self) -> Any:
         path = self.folder / _OWNERS
         return read_json(path.read_bytes(), str(path)) if path.exists() else {}
 
-    def _record(self, places: Iterable[str], owner: Owner) -> None:
+    def _record_owner(self, places: Iterable[str], owner: Owner) -> None:
         added = dict.fromkeys(places, (str(owner[0].expanduser().resolve()), owner[1]))
         write_private(self.folder / _OWNERS, write_json(self._owners() | added))
 
@@ -154,37 +164,39 @@ class SecretStore:
                 self._write(after)
         return {copy: sorted(values) for copy, values in copied.items()}
 
-    def give(self, entries: Iterable[Entry]) -> list[Entry]:
+    def inject(self, entries: Iterable[Entry]) -> list[Entry]:
         """Return entries with their marked and referenced secrets filled in, for a run.
 
         Raises:
             PlatformError: The store cannot be read, or an external secret is unavailable.
         """
-        with_own = self._with_references(self._with_own(entries))
-        return with_own if self._external is None else self._external.resolve(with_own)
+        injected = self._with_references(self._with_credentials(entries))
+        return injected if self._external is None else self._external.resolve(injected)
 
     def resolve(self, text: str) -> str:
-        """Return a string with the values of its references; raises as `give` does."""
+        """Return a string with the values of its references; raises as `inject` does."""
         return str(self._with_references([{"id": "", "type": "", "text": text}])[0]["text"])
 
-    def named(self, name: str) -> str | None:
-        """Return the value of ``${secret:NAME}``, or None if there is none; raises as `give`."""
-        return self.resolve(reference_to(name)) if VALUE in self._view().get(name, {}) else None
+    def get(self, name: str) -> str | None:
+        """Return the value of ``${secret:NAME}``, or None if there is none; raises as `inject`."""
+        if VALUE not in self._read_cached().get(name, {}):
+            return None
+        return self.resolve(reference_to(name))
 
-    def for_other_machine(self, entries: list[Entry]) -> list[Entry]:
+    def inject_for_remote(self, entries: list[Entry]) -> list[Entry]:
         """Return entries with their secrets filled in; those that lack one keep their marks."""
         incomplete = {problem.node for problem in self.missing(entries)}
         return [
             unmarked(entry, marked(entry)) if entry["id"] not in incomplete else entry
-            for entry in self.give(entries)
+            for entry in self.inject(entries)
         ]
 
-    def with_own_secrets(self, entry: Entry) -> Entry:
+    def inline_credentials(self, entry: Entry) -> Entry:
         """Return an entry with the secrets that it is marked to have, instead of the mark."""
-        (given,) = self._with_own([entry])
-        return unmarked(given, secrets_of(given))
+        (injected,) = self._with_credentials([entry])
+        return unmarked(injected, secrets_of(injected))
 
-    def add_places(self, places: Mapping[str, dict[str, str]], owner: Owner | None = None) -> None:
+    def set_many(self, places: Mapping[str, dict[str, str]], owner: Owner | None = None) -> None:
         """Store the secrets that an `Intake` has moved.
 
         Raises:
@@ -193,15 +205,15 @@ class SecretStore:
         with self.locked():
             self._write(self._read() | dict(places))
             if owner:
-                self._record(places, owner)
+                self._record_owner(places, owner)
 
-    def _with_own(self, entries: Iterable[Entry]) -> list[Entry]:
+    def _with_credentials(self, entries: Iterable[Entry]) -> list[Entry]:
         entry_list = list(entries)
         if not any(marked(entry) for entry in entry_list):
             return entry_list
-        stored = self._view()
+        stored = self._read_cached()
         values = {
-            entry["id"]: _shaped(entry, stored[place_of(entry)])
+            entry["id"]: _credentials_of(entry, stored[place_of(entry)])
             for entry in entry_list
             if marked(entry) and place_of(entry) in stored
         }
@@ -210,7 +222,7 @@ class SecretStore:
     def _with_references(self, entries: list[Entry]) -> list[Entry]:
         if not references_in(entries):
             return entries
-        secrets_by_place = self._view()
+        secrets_by_place = self._read_cached()
 
         def resolve(entry: Entry) -> Entry:
             if not (names := references_in(entry)):
@@ -218,20 +230,25 @@ class SecretStore:
             if problem := _missing_reference(entry, secrets_by_place):
                 raise PlatformError(str(problem))
             values = {name: secrets_by_place[name][VALUE] for name in names}
+            # A stored value may itself refer to an external secret. Those are resolved in the
+            # credentials of an entry, so the values are passed as such.
             stored = {**entry, "env": None, "credentials": values}
             if self._external is not None:
                 (stored,) = self._external.resolve([stored])
             exact = [name for name in names if EXACT in secrets_by_place[name]]
             for name, value in stored["credentials"].items():  # a moved value may be ordinary data
                 is_certain = name in exact or name.startswith(PARAMETERS)
-                (conceal if is_certain else conceal_in_logs)(value)
+                if is_certain:
+                    conceal(value)
+                else:
+                    conceal_in_logs(value)
             kind = self._registry.get(entry["type"])
             return with_values(entry, kind, stored["credentials"].get, exact)
 
         return [resolve(entry) for entry in entries]
 
-    def take_out(self, entries: Iterable[Entry], scope: Path | str) -> list[Entry]:
-        """Return entries without literal secrets, which are stored here; `give` is the inverse.
+    def extract(self, entries: Iterable[Entry], scope: Path | str) -> list[Entry]:
+        """Return entries without literal secrets, which are stored here; `inject` is the inverse.
 
         Args:
             entries: Not changed; one without literal secrets is returned itself.
@@ -242,10 +259,12 @@ class SecretStore:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
         entry_list = list(entries)
-        return self.take_in(scope, lambda intake: [intake.entry(entry) for entry in entry_list])
+        return self.extract_with(
+            scope, lambda intake: [intake.entry(entry) for entry in entry_list]
+        )
 
-    def take_out_of_file(self, content: bytes, file: Path, scope: str = "") -> bytes:
-        """Return the content of a file, after `take_out` if it is a flow; its formatting stays.
+    def extract_from_file(self, content: bytes, file: Path, scope: str = "") -> bytes:
+        """Return the content of a file, after `extract` if it is a flow; its formatting stays.
 
         The scope is the file unless another one is given.
 
@@ -253,11 +272,12 @@ class SecretStore:
             PlatformError: The secrets cannot be read or written; nothing was changed.
         """
         entries = flow_in(content, file)
-        if (taken := self.take_out(entries, scope or file)) == entries:
+        extracted = self.extract(entries, scope or file)
+        if extracted == entries:
             return content
-        return FileStyle(content.decode()).write(taken).encode("utf-8", "backslashreplace")
+        return FileStyle(content.decode()).write(extracted).encode("utf-8", "backslashreplace")
 
-    def take_in(self, scope: Path | str, work: Callable[[Intake], ResultT]) -> ResultT:
+    def extract_with(self, scope: Path | str, work: Callable[[Intake], ResultT]) -> ResultT:
         """Call a pure function that moves secrets, store them, and return its result.
 
         Raises:
@@ -271,21 +291,22 @@ class SecretStore:
             return result
         with self.locked():
             stored = self._read()
+            # The places depend on what is already stored, so the work is repeated under the lock.
             intake = Intake(stored, scope, self._registry)
             result = work(intake)
             if intake.added:
                 self._write(stored | intake.added)
                 if file:
-                    self._record(intake.added, (file, ""))
+                    self._record_owner(intake.added, (file, ""))
         return result
 
-    def with_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
+    def resolve_variables(self, variables: Mapping[str, str]) -> dict[str, str]:
         """Resolve the references in variables, leaving missing ones unresolved."""
         if not references_in(variables):
             return dict(variables)
         stored: _Stored = {}
         with contextlib.suppress(PlatformError):  # the flow that needs them reports it
-            stored = self._view()
+            stored = self._read_cached()
         return dict(replace_references(dict(variables), lambda n: stored.get(n, {}).get(VALUE)))
 
     def used_by(self, entries: Iterable[Entry]) -> dict[str, dict[str, str]]:
@@ -312,9 +333,9 @@ class SecretStore:
         """
         naming = [entry for entry in entries if marked(entry) or references_in(entry)]
         stored = self._read() if naming else {}
-        problems = (
-            f(entry, stored) for entry in naming for f in (_missing_mark, _missing_reference)
-        )
+        problems: list[Problem | None] = []
+        for entry in naming:
+            problems += _missing_mark(entry, stored), _missing_reference(entry, stored)
         return [problem for problem in problems if problem is not None]
 
     def export(self) -> dict[str, dict[str, str]] | None:
@@ -326,9 +347,10 @@ class SecretStore:
         self._write(values)
 
     def _read(self) -> dict[str, dict[str, str]]:
-        return {place: dict(values) for place, values in self._view().items()}
+        """Return a copy of the secrets, which the caller may modify."""
+        return {place: dict(values) for place, values in self._read_cached().items()}
 
-    def _view(self) -> _Stored:
+    def _read_cached(self) -> _Stored:
         """Return the secrets; an unchanged file is not decrypted again for each device."""
         path = self.folder / _FILE
         try:
@@ -341,6 +363,7 @@ class SecretStore:
                 f"Cannot read {self.folder}: {error.strerror}. Correct the owner or permissions "
                 "of its files."
             ) from None
+        # Other processes write the file too, so the cache is checked against its content.
         if (last := self._last_read) is not None and last[:2] == (content, key):
             return last[2]
         data = read_json(content, str(path))
@@ -359,6 +382,7 @@ class SecretStore:
             if not key.exists():
                 write_private(key, secrets.token_hex(32).encode())
             text = write_json(encrypt(key.read_text("ascii"), values))
+            # The file may be a symbolic link, which an atomic write would replace.
             write_private((self.folder / _FILE).resolve(), text)
         except OSError as error:
             raise PlatformError(
@@ -379,9 +403,21 @@ class SecretStore:
                 ) from None
             yield
 
+    # The names of these methods in released versions
+    give = inject
+    take_out = extract
+    take_out_of_file = extract_from_file
+    take_in = extract_with
+    own_place = claim_id
+    add_places = set_many
+    named = get
+    for_other_machine = inject_for_remote
+    with_own_secrets = inline_credentials
+    with_variables = resolve_variables
+
 
 def require_variables(variables: Mapping[str, str]) -> None:
-    """Raise `PlatformError` if `SecretStore.with_variables` has not found a value."""
+    """Raise `PlatformError` if `SecretStore.resolve_variables` has not found a value."""
     lost = [
         name
         for name, value in variables.items()
@@ -445,10 +481,12 @@ def _problem(entry: Mapping[str, Any], secrets: str, action: str) -> Problem:
     )
 
 
-def _shaped(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
+def _credentials_of(entry: Entry, values: Mapping[str, str]) -> dict[str, Any]:
     """Return an entry's own credentials plus its marked secrets, in Node-RED's format."""
-    is_global, own = entry["type"] == "global-config", entry.get("credentials")
-    own = own.get("map", own) if is_global and isinstance(own, Mapping) else own
+    is_global = entry["type"] == "global-config"
+    own = entry.get("credentials")
+    if is_global and isinstance(own, Mapping):
+        own = own.get("map", own)  # Node-RED nests the secrets of global variables
     stored = {name: values[name] for name in marked(entry) if name in values}
     merged = {**(own if isinstance(own, Mapping) else {}), **stored, **overriding(entry)}
     return {"map": merged} if is_global else merged

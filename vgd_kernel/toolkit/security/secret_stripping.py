@@ -3,7 +3,7 @@
 Notebooks, their canvas changes and the flow files that they write get emailed and committed. They
 omit a node's credentials, even those typed into an ordinary field, and all other `literal_secrets`.
 Wherever else these strings occur, `REDACTED` replaces them. For flows that must still run, use
-`SecretStore.take_out`.
+`SecretStore.extract`.
 """
 
 import json

@@ -30,7 +30,7 @@ async def test_a_secret_is_kept_and_never_comes_back(call, state):
     answer = await call("POST", "/editor/{question}", question="secrets.set", body=body)
     assert answer == {"value": None}
     entry = {"id": "n", "type": "http request", "vgd": {"secrets": ["password"]}}
-    given = SecretStore(state / "secrets", installed()).give([entry])
+    given = SecretStore(state / "secrets", installed()).inject([entry])
     assert given[0]["credentials"] == {"password": SECRET}
     for path in state.rglob("*"):
         assert path.is_dir() or SECRET.encode() not in path.read_bytes()
@@ -63,7 +63,7 @@ async def test_a_copy_of_a_node_gets_its_secrets_where_notebooks_and_deployments
     answer = await call("POST", ask, question="secrets.copy", body={"nodes": {"m": "n"}})
     assert answer == {"value": {"m": ["password"]}}
     entry = {"id": "m", "type": "http request", "vgd": {"secrets": ["password"]}}
-    given = SecretStore(state / "secrets", installed()).give([entry])
+    given = SecretStore(state / "secrets", installed()).inject([entry])
     assert given[0]["credentials"] == {"password": SECRET}
     kept = (await call("GET", "/secrets"))["secrets"]
     assert kept == [{"node": node, "names": ["password"]} for node in ("m", "n")]

@@ -513,7 +513,7 @@ async def test_sharing_lists_the_secrets_in_plain_text_and_moves_them(
     assert PLAIN not in f"{revision}{file}"
     assert "${secret:Tenant-" in str(file)
     assert {*references_in(revision["flow"])} == {*references_in(file)}  # so it is up to date
-    assert keeper.platform.secrets.give(file) == saved["flow"]
+    assert keeper.platform.secrets.inject(file) == saved["flow"]
     await service.ask("ada", "PUT deployments/b", {"flow": file, "strict": True}, expect=201)
     echoed = str(await service.ask("ada", "GET deployments/b/messages?wait_s=30"))
     assert "'statusCode': 200" in echoed
@@ -573,7 +573,7 @@ async def test_sharing_a_pipeline_warns_about_its_steps_and_moves_its_parameters
         assert await service.ask("ada", f"POST plain-secrets?kind={item}") == {"secrets": [step]}
     stored = (await keeper.platform[Schedule].get(job)).parameters
     assert stored != values
-    assert keeper.platform.secrets.with_variables(stored) == values
+    assert keeper.platform.secrets.resolve_variables(stored) == values
 
 
 GENE, DOI, PASSWORD = "ENSG00000139618", "10.1038/s41586-020-2649-2", "Zq7tiger4Lily"

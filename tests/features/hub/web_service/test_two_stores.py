@@ -65,7 +65,7 @@ def save(folder):
 
 
 def resolves(store, file):
-    text = str(store.give(json.loads(file.read_text())))
+    text = str(store.inject(json.loads(file.read_text())))
     return all(value in text for value in HEADERS.values())
 
 

@@ -294,7 +294,7 @@ def test_only_the_secrets_moved_out_of_the_flow_that_the_server_lacks_are_sent(
     store.set("typed", {"url": "typed into the form"})
     typed = {"id": "typed", "type": "notify", "vgd": {"secrets": ["url"]}}
     literal = [{"id": id, "type": "notify", "credentials": {"url": id}} for id in ("new", "known")]
-    new, known = store.take_out(literal, file)
+    new, known = store.extract(literal, file)
     file.write_text(json.dumps([typed, new, known]))
     server.secrets = lambda: [{"node": place_of(known), "names": ["url"]}]
     assert main(["job", "add", str(file)]) == 0

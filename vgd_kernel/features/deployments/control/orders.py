@@ -280,11 +280,11 @@ class Orders:
         entries, crossings = self._wirer.partition(revision, partition)
         environment, secrets = dict(revision.environment), self._store[DeploymentTable].secrets
         if device:
-            environment |= secrets.with_variables(revision.devices.of(device))
+            environment |= secrets.resolve_variables(revision.devices.of(device))
             revision.devices.require(device, environment, entries)
         require_variables(environment)
         flow = self._controller.give(entries)
-        values = filter(None, map(secrets.named, references_in(entries)))
+        values = filter(None, map(secrets.get, references_in(entries)))
         return flow, crossings, environment, list(values)
 
     async def _follow_on(self, order: FollowOn) -> None:

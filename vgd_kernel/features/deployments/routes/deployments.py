@@ -278,7 +278,7 @@ class RevisionHandler(VGDHandler):
         platform = await self.platform()
         revision = await platform[Deployments].revision(name, self.path_number("revision", number))
         table = platform.store[DeploymentTable]
-        flow = await asyncio.to_thread(table.take_out, name, revision.flow)
+        flow = await asyncio.to_thread(table.extract_secrets, name, revision.flow)
         self.answer({**_describe_revision(revision), "flow": flow})
 
 

@@ -40,10 +40,10 @@ class EditorHandler(VGDHandler):
         folder = await self._folder(source) if question == "choices" else None
         own: dict[type, Any] = {} if folder is None else {FlowFolder: folder}
         file = Path(self.settings["server_root_dir"], str(source))
-        own_place = partial(store.own_place, owners=[(file, "")]) if source else str
+        own_place = partial(store.claim_id, owners=[(file, "")]) if source else str
         questions = Questions(
             editor_questions(installed(), store, own_place),
-            choice_questions(installed(), store.give, lambda: {**deployment_services(), **own}),
+            choice_questions(installed(), store.inject, lambda: {**deployment_services(), **own}),
         )
         value = await questions.answer(f"editor.{question}", arguments)
         if question.startswith("secrets."):

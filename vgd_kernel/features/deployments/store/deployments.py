@@ -98,15 +98,15 @@ class DeploymentTable:
         self._database = database
         self.secrets = SecretStore(database.path.parent / "secrets", installed())
 
-    def take_out(self, name: str, flow: list[Entry]) -> list[Entry]:
-        """Return a flow with references in place of its secrets; see `SecretStore.take_out`."""
-        return self.secrets.take_out(flow, _scope(name))
+    def extract_secrets(self, name: str, flow: list[Entry]) -> list[Entry]:
+        """Return a flow with references in place of its secrets; see `SecretStore.extract`."""
+        return self.secrets.extract(flow, _scope(name))
 
     def _secretless(
         self, name: str, flow: list[Entry], environment: Mapping[str, str]
     ) -> tuple[list[Entry], dict[str, str]]:
         """Return the flow and variables without secrets, once a quorum has stored the secrets."""
-        flow, references = self.secrets.take_in(
+        flow, references = self.secrets.extract_with(
             _scope(name),
             lambda intake: ([intake.entry(each) for each in flow], intake.variables(environment)),
         )
@@ -194,7 +194,9 @@ class DeploymentTable:
         )
 
     def _as_references(self, name: str, values: DeviceValues) -> DeviceValues:
-        stored = self.secrets.take_in(_scope(name), lambda intake: values.mapped(intake.variables))
+        stored = self.secrets.extract_with(
+            _scope(name), lambda intake: values.mapped(intake.variables)
+        )
         if stored != values:
             wait_until_shared(self.secrets.folder)
         return stored
@@ -270,7 +272,7 @@ class DeploymentTable:
         return self._with_variables(_revision(rows[0])) if rows else None
 
     def _with_variables(self, revision: Revision) -> Revision:
-        return replace(revision, environment=self.secrets.with_variables(revision.environment))
+        return replace(revision, environment=self.secrets.resolve_variables(revision.environment))
 
     def set_desired(self, name: str, desired: Desired, *, now: float) -> None:
         with self._database.transaction() as connection:

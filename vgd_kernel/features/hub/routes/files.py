@@ -50,7 +50,7 @@ class FileHandler(_Handler):
         if ".vgd.tar.gz" in path.lower() and not await has_permission(self, "jobs:change"):
             raise web.HTTPError(403, refusal("jobs:change"))
         content = await asyncio.to_thread(self.files().read, path)
-        content = await self.settings["vgd_intake"].take_out_of_file(content, path)
+        content = await self.settings["vgd_intake"].extract_from_file(content, path)
         self.sends_data = path.lower().endswith((*TABLES, ".report.html"))
         self.answer({"path": path, "content": base64.b64encode(content).decode()})
 
@@ -58,7 +58,7 @@ class FileHandler(_Handler):
     async def put(self, path: str) -> None:
         """Save a file, in place of one that is there."""
         files, body = self.files(), self.body(FileBody)
-        content = await self.settings["vgd_intake"].take_out_of_file(body.content, path)
+        content = await self.settings["vgd_intake"].extract_from_file(body.content, path)
         async with saving(self, path):
             saved = await asyncio.to_thread(files.write, path, content)
         self.answer(saved)

@@ -61,8 +61,8 @@ class PlainSecretsHandler(VGDHandler):
 
         def moved(rows: list[Any], scope: str = f"{kind}:{name}") -> list[Any]:
             own = secret_store(installed())  # checks and notebooks may have a store of their own
-            rows = own.take_in(scope, partial(_moved, rows, path))
-            platform.secrets.add_places(own.used_by(rows))
+            rows = own.extract_with(scope, partial(_moved, rows, path))
+            platform.secrets.set_many(own.used_by(rows))
             wait_until_shared(platform.secrets.folder)
             return rows
 
@@ -97,7 +97,7 @@ class PlainSecretsHandler(VGDHandler):
                 f"The notebooks of {space} could not read secrets that are moved from here. Move "
                 f"those of {path} in that user's JupyterLab or its terminal, without --space."
             )
-        new = await asyncio.to_thread(secret_store(installed()).take_in, f"flow:{path}", move)
+        new = await asyncio.to_thread(secret_store(installed()).extract_with, f"flow:{path}", move)
         await self.settings["vgd_intake"].send(new)
         async with saving(self, path):
             text = FileStyle(await asyncio.to_thread(file.read_text, "utf-8")).write(new)

@@ -68,7 +68,7 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
             entries = portable(flow._with_fresh_ids(), flow.registry, warns=False)
             trigger: Trigger = TypeAdapter(Trigger).validate_python(job["trigger"])
             about = "paused" if job["paused"] else in_words(trigger)
-            current, update = flow._take_out(entries, file), partial(_update, flow, job)
+            current, update = flow._extract_secrets(entries, file), partial(_update, flow, job)
             switch = ("Resume", server.resume_job) if job["paused"] else ("Pause", server.pause_job)
             actions = (switch, ("Remove", server.remove_job))
             yield Copy(
@@ -80,7 +80,7 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
 
 def _read(flow: Flow, file: Path) -> list[Entry]:
     try:
-        return flow._take_out(parse_entries(file.read_text("utf-8")), file)
+        return flow._extract_secrets(parse_entries(file.read_text("utf-8")), file)
     except (OSError, UnicodeDecodeError, FlowSyntaxError):
         return []  # the job is outdated, and an update writes the file again
 

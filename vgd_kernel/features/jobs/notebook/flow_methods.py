@@ -175,7 +175,7 @@ class FlowJobs(BaseFlow):
             if entries == self._with_snapshots().canonical():
                 return file
         other = scheduled_file(file)
-        entries = self._take_out(entries, other)
+        entries = self._extract_secrets(entries, other)
         write_atomic(other, FlowDocument(entries).to_json().encode())
         return other
 

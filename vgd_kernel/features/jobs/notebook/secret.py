@@ -24,7 +24,7 @@ def secret(name: str) -> str:
     sent = json.loads(whole_environment().get(SECRETS_VARIABLE, "{}"))
     if sent is None:
         raise PlatformError(NO_SECRETS_IN_SANDBOX)
-    value: str | None = sent.get(name) or secret_store(installed()).named(name)
+    value: str | None = sent.get(name) or secret_store(installed()).get(name)
     if value is None:
         raise PlatformError(
             f"There is no secret named {name!r}. Store it with `vgd secret set {name}`. For a job "

@@ -95,7 +95,7 @@ def _unmasked(run: Mapping[str, Any], job: str) -> dict[str, Any]:
     results = dict(run["results"])
     if names := masked_names(results):
         store = SecretStore(secrets_folder(read_settings(Path.cwd())), installed())
-        text = store.named(RESULTS_PLACE.format(job=run["job"]))
+        text = store.get(RESULTS_PLACE.format(job=run["job"]))
         if not (stored := json.loads(text or "{}").get(run["id"])):
             raise FlowError(
                 f'The result {names[0]!r} of job "{job}" contains a secret that is not available '

@@ -17,6 +17,6 @@ def attach(backend: CanvasBackend) -> None:
     flow, last = backend.flow, LastMessages()
     flow.inspection.on_prepare(last.prepare)
     tables = TablePreviews(
-        lambda: flow.registry, last, process_environment, backend.secrets.give, backend.services
+        lambda: flow.registry, last, process_environment, backend.secrets.inject, backend.services
     )
     backend.questions.add(tables.questions())
