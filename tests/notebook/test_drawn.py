@@ -203,11 +203,16 @@ def test_the_canvas_hears_how_many_edits_are_kept_also_one_that_comes_later(kern
     hand.set("one", x=1, y=2)
     hand.delete("start")
     kernel.cell(lambda: None, "b")
-    frame = {"kind": "kept", "edits": 2, "key": flow._tracker.store.record.key, "missing": ""}
+    frame = {
+        "kind": "kept",
+        "edits": 2,
+        "key": flow._edit_mode.tracker.store.record.key,
+        "missing": "",
+    }
     frame["overrides"] = [["start", "start: deleted"]]
     assert [each for each in hand.frames if each["kind"] == "kept"] == [frame]
     assert frame in flow.canvas.widget._frames.frames()
-    assert flow._tracker.summary() == {"edits": 2}
+    assert flow._edit_mode.tracker.summary() == {"edits": 2}
 
 
 def test_discarded_edits_stay_discarded_though_an_older_output_has_them(kernel):

@@ -66,7 +66,7 @@ def test_edits_follow_their_nodes(kernel, programs, data):
             flow.wire(id, "new")
     kernel.restart()
     flow = kernel.cell(build(after), "a", show=False)
-    assert not flow._tracker.conflicts
+    assert not flow._edit_mode.tracker.conflicts
     for entry in flow:
         if entry.get("own") is not None:
             drawn = f"drawn {entry['own']}" if entry["own"] in edited else ""

@@ -232,7 +232,7 @@ def check_random_changes(kernel, seed):
         elif at < len(code) - 1:
             del code[at]
         flow = rerun(kernel, " ".join(code))
-        if flow._tracker.conflicts:
+        if flow._edit_mode.tracker.conflicts:
             with pytest.raises(FlowError, match="Conflict"):
                 flow.run()
             return False

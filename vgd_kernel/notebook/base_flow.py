@@ -10,7 +10,7 @@ import textwrap
 import time
 import warnings
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager
 from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, Literal, Self, cast
@@ -37,7 +37,8 @@ from vgd_kernel.notebook.drawn.notebook import (
     this_notebook,
 )
 from vgd_kernel.notebook.drawn.overrides import listing
-from vgd_kernel.notebook.front_ends import NOT_SAVED, MarimoCell, reconnect
+from vgd_kernel.notebook.edit_mode import CODE_ONLY, EditMode
+from vgd_kernel.notebook.front_ends import MarimoCell, reconnect
 from vgd_kernel.notebook.node_ref import (
     Gathered,
     NodeLike,
@@ -70,8 +71,6 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.cells.program import Program
     from vgd_kernel.notebook.cells.rerun import Reruns
-    from vgd_kernel.notebook.cells.session import CellSession
-    from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, Mode, State
     from vgd_kernel.notebook.outputs import FlowOutputs
@@ -87,16 +86,15 @@ _MARGIN_X, _MARGIN_Y = 110, 60
 class BaseFlow(FlowDocument):
     """The core methods of `Flow`: files, nodes, canvas changes, revisions and runs.
 
-    In a notebook, canvas changes are written into the cells (``_session``) or, where that is not
-    possible, stored beside them (``_tracker``). Everywhere else (scripts, commands, workers, the
-    kernel of a flow file), a flow is defined only by its code or file.
+    In a notebook, canvas changes are written into the cells or, where that is not possible, stored
+    beside them; see `EditMode`. Everywhere else (scripts, commands, workers, the kernel of a flow
+    file), a flow is defined only by its code or file.
     """
 
     name: str
     path: Path | None
     registry: Registry
-    _session: CellSession | None = None
-    _tracker: EditTracker | None = None
+    _edit_mode: EditMode = CODE_ONLY
     _program: Program | None = None
     _reruns: Reruns | None = None
     _is_recorded = True
@@ -201,8 +199,8 @@ class BaseFlow(FlowDocument):
         write_atomic(file, self._shareable(file).to_json().encode())
         self.path, self._file, self._generated = file, None, None
         self.source_file()
-        if self._tracker is not None and self._loaded and file.resolve() == self._loaded.resolve():
-            self._tracker.adopt()
+        if self._loaded and file.resolve() == self._loaded.resolve():
+            self._edit_mode.adopt()
         return file
 
     def source_file(self) -> Path | None:
@@ -546,7 +544,7 @@ class BaseFlow(FlowDocument):
     def edits(self) -> FlowEdits:
         """The canvas changes made since the code built the flow."""
         self.take_edits()
-        return FlowEdits(self._tracker)
+        return FlowEdits(self._edit_mode.tracker)
 
     def settle(self) -> None:
         """Merge the code and canvas changes before the flow is run or exported.
@@ -556,20 +554,15 @@ class BaseFlow(FlowDocument):
                 changes cannot be read, or it is unclear which ones belong to this notebook.
         """
         self.take_edits()
-        if self._tracker is not None:
-            self._tracker.refuse()
-            self._tracker.store.log_overrides()
+        self._edit_mode.require_resolved()
         if self._reruns is not None:
             self._reruns.warn()
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
-        if self._tracker is None and self._session is None and (notebook := this_notebook()):
+        if self._edit_mode is CODE_ONLY and (notebook := this_notebook()):
             self._choose_mode(notebook)
-        if self._tracker is not None:
-            self._tracker.settle()
-        elif self._session is not None:
-            self._session.settle()
+        self._edit_mode.settle()
 
     def _choose_mode(self, notebook: Notebook) -> None:
         """Write canvas edits into the cells if the front end can, and no changes are stored."""
@@ -577,9 +570,11 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.drawn.canvas_merge import EditTracker
 
         flow = cast("Flow", self)
-        tracker = self._tracker = EditTracker(flow, notebook)
+        # Only a tracker can tell whether the notebook has stored changes, so it always comes first.
+        tracker = EditTracker(flow, notebook)
+        self._edit_mode = tracker
         if self._program is not None and self._cell is not None and self._cell.can_be_written:
-            self._session = CellSession(flow, self._program, self._cell)
+            tracker.successor = CellSession(flow, self._program, self._cell)
             tracker.settle()  # drops the changes that the code has by now
             if not (tracker.edits or tracker.store.problem):
                 tracker.close()
@@ -590,12 +585,12 @@ class BaseFlow(FlowDocument):
         if self._aliases.get(id_or_name) in self and self._program:  # it may be a live ID too
             is_fresh = self._program.is_spelled_out(id_or_name)
             id_or_name = self._aliases[id_or_name] if is_fresh else id_or_name
-        return super().find(self._tracker.id_of(id_or_name) if self._tracker else id_or_name)
+        return super().find(self._edit_mode.id_of(id_or_name))
 
     def entry(self, id: str) -> Mapping[str, Any]:
         """Return the entry with this ID; see `FlowDocument.entry`."""
-        if self._tracker is not None and id not in self:
-            self._tracker.bring_back(id)
+        if id not in self:
+            self._edit_mode.bring_back(id)
         return super().entry(id)
 
     @document_lock
@@ -619,20 +614,17 @@ class BaseFlow(FlowDocument):
     def update(self, id: str, fields: Mapping[str, Any], *, remove: Iterable[str] = ()) -> None:
         """Set or remove fields of an entry; see `FlowDocument.update`."""
         super().update(id, fields, remove=remove)
-        if self._tracker is not None:
-            self._tracker.record_fields(id, fields)
+        self._edit_mode.record_fields(id, fields)
 
     def is_taken(self, id: str) -> bool:
         """Return whether this ID is in use, in the flow or in what the code built."""
         if self._reruns is not None and self._reruns.is_reserved(id):
             return True
-        return id in self or (self._tracker is not None and id in self._tracker.code)
+        return id in self or id in self._edit_mode.as_built(self)
 
     def drawing(self) -> AbstractContextManager[None]:
         """Treat the changes of a block like edits on the canvas, since no cell recreates them."""
-        if self._tracker is not None:
-            return self._tracker.by_hand()
-        return nullcontext() if self._session is None else self._session.drawing()
+        return self._edit_mode.drawing()
 
     # Revisions
 
@@ -669,7 +661,7 @@ class BaseFlow(FlowDocument):
             UnknownRevisionError: There is no such revision.
         """
         self.take_edits()
-        with self.drawing() if self._tracker else nullcontext():  # otherwise this call is the code
+        with self._edit_mode.restoring():
             self.replace(self.at_revision(number).entries())
 
     def diff(self, other: int | str | Path | Iterable[Mapping[str, Any]]) -> Differences:
@@ -727,14 +719,8 @@ class BaseFlow(FlowDocument):
     def svg(self) -> str:
         """Return the flow as an SVG image."""
         self.take_edits()
-        is_automatic = self._has_automatic_layout()
-        return draw(self, self.registry, overrides=self._overrides(), is_automatic=is_automatic)
-
-    def _has_automatic_layout(self) -> bool:
-        return self._session is not None and self._session.is_automatic
-
-    def _overrides(self) -> Sequence[tuple[str, str]]:
-        return self._tracker.overrides() if self._tracker is not None else ()
+        mode = self._edit_mode
+        return draw(self, self.registry, overrides=mode.overrides(), is_automatic=mode.is_automatic)
 
     @property
     def canvas(self) -> Canvas:
@@ -745,12 +731,7 @@ class BaseFlow(FlowDocument):
             self.take_edits()
             self._canvas = Canvas(cast("Flow", self))
             self.serve(self._canvas)
-            if self._tracker is not None:
-                self._tracker.shown()
-            if self._session is not None:
-                self._session.shown()
-            elif self._tracker is None:
-                self._canvas.post(NOT_SAVED)
+            self._edit_mode.shown(self._canvas)
         reconnect(self._canvas.widget)
         return self._canvas
 
@@ -767,7 +748,7 @@ class BaseFlow(FlowDocument):
 
     def __repr__(self) -> str:
         nodes = sum("wires" in entry for entry in self)
-        return f'<Flow "{self.name}": {nodes} nodes>' + listing(self._overrides())
+        return f'<Flow "{self.name}": {nodes} nodes>' + listing(self._edit_mode.overrides())
 
     # Running
 
@@ -1120,10 +1101,11 @@ class BaseFlow(FlowDocument):
         A canvas change would be merged over the code's, so it is undone first. What else the canvas
         has changed in the same field is put back afterward.
         """
-        drawn = built = self.entry(id)
-        if self._tracker is not None and id in self._tracker.code:
-            built = self._tracker.code.entry(id)
-        before, in_code, on_canvas = built.get("vgd"), _with_pin(built, pin), _with_pin(drawn, pin)
+        drawn = self.entry(id)
+        code = self._edit_mode.as_built(self)
+        built = code.entry(id) if id in code else drawn
+        before = built.get("vgd")
+        in_code, on_canvas = _with_pin(built, pin), _with_pin(drawn, pin)
 
         def write(options: dict[str, Any] | None) -> None:
             self.update(id, {"vgd": options} if options else {}, remove=() if options else ["vgd"])

@@ -35,13 +35,11 @@ def saved_output(flow: Flow) -> dict[str, Any]:
         data["omitted"] = f"{len(entries):,} entries: too large to store in a notebook."
     if flow._canvas is not None:
         data["height"] = flow._canvas.widget.height
-    if flow._tracker is not None:
-        data |= flow._tracker.store.for_output()
-        if summary := flow._tracker.summary():
-            data["kept"] = summary
-    if overrides := flow._overrides():
+    mode = flow._edit_mode
+    data |= mode.for_output()
+    if overrides := mode.overrides():
         data["overrides"] = [list(each) for each in overrides]
-    if is_automatic := flow._has_automatic_layout():
+    if is_automatic := mode.is_automatic:
         data["isAutomatic"] = True
     document = FlowDocument.adopt({entry["id"]: entry for entry in entries})
     picture = draw(document, flow.registry, overrides=overrides, is_automatic=is_automatic)

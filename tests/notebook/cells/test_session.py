@@ -94,7 +94,9 @@ class View:
     """One page's canvas."""
 
     def __init__(self, lab, flow, name="p"):
-        self.lab, self.name, self.session = lab, name, flow._session
+        self.lab, self.name = lab, name
+        mode = flow._edit_mode
+        self.session = mode.successor if mode.tracker else mode
         self.widget, self.doc, self.frames = flow.canvas.widget, Doc(), []
         self.widget.send = lambda content, buffers=(): self.frames.append(content)
 
@@ -211,7 +213,7 @@ def test_a_second_page_waits_for_the_commit_and_for_its_text(lab):
     )
     assert theirs.plan(update) == {"state": "busy"}
     mine.finish(reply)
-    assert flow._session.plan(update, [("c", FLOW)], "q") == {"state": "busy"}
+    assert flow._edit_mode.plan(update, [("c", FLOW)], "q") == {"state": "busy"}
     theirs.finish(theirs.plan(update))
     assert lab.sources["c"] == FLOW.replace('"out"', '"mine"').replace('"start"', '"theirs"')
 
@@ -322,7 +324,7 @@ def test_an_automatic_layout_stores_nothing_and_a_new_kernel_gives_the_same_flow
 
     view = View(lab, flow)
     view.finish(edit(view, add_input, is_automatic=True))
-    assert (lab.layouts, flow._session.is_automatic, inputs_of_all(flow)) == ({}, True, order)
+    assert (lab.layouts, flow._edit_mode.is_automatic, inputs_of_all(flow)) == ({}, True, order)
     assert ("order=" in lab.sources["c"]) == (order[0] == "new")
     lab.restart()
     fresh = lab.run(lab.sources["c"])
@@ -335,12 +337,12 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
     assert [("pin" in row, "x" in row) for row in lab.layouts["a"]["nodes"]] == [(True, False)]
     lab.restart()
     flow = lab.run(FLOW)
-    assert (pins_of(flow.entry("change")), flow._session.is_automatic) == (PIN, True)
+    assert (pins_of(flow.entry("change")), flow._edit_mode.is_automatic) == (PIN, True)
     view, before = View(lab, flow), places(flow)
     view.set("out", y=500)
-    assert not flow._session.is_automatic
+    assert not flow._edit_mode.is_automatic
     view.finish(view.plan(view.change("out", y=60), is_automatic=True))
-    assert (places(flow), flow._session.is_automatic) == (before, True)
+    assert (places(flow), flow._edit_mode.is_automatic) == (before, True)
     assert all("x" not in row for row in lab.layouts["a"]["nodes"])
 
 
@@ -361,7 +363,7 @@ def test_a_pin_leaves_the_layout_automatic_and_a_move_ends_that_until_its_undo(l
 def test_nodes_that_the_code_or_a_file_places_are_not_laid_out(lab, tmp_path, code, is_automatic):
     lab.names["path"] = tmp_path / "a.flow.json"
     flow = lab.run(FLOW + code)
-    assert flow._session.is_automatic == is_automatic
+    assert flow._edit_mode.is_automatic == is_automatic
     output = saved_output(flow)
     assert output[FLOW_MIME].get("isAutomatic", False) == is_automatic
     assert (output["image/svg+xml"] != draw(flow, flow.registry)) == is_automatic
@@ -410,14 +412,14 @@ def test_stored_changes_keep_their_mode_until_they_are_moved_into_the_cell(lab):
     lab.writes_cells = True
     flow = lab.run(FLOW)
     view = View(lab, flow)
-    assert (len(flow.edits), flow._session.is_active) == (1, False)
+    assert (len(flow.edits), flow._edit_mode.successor.is_active) == (1, False)
     view.finish(view.plan(view.change("out")))
     [record] = lab.canvases.values()
     assert (record["edits"], record["revision"] > stored["revision"]) == ([], True)
     assert lab.sent[-1]["save"]
     lab.restart()
     flow = lab.run(lab.sources["c"])
-    assert (flow._tracker, flow.entry("drawn")["y"]) == (None, 300)
+    assert (flow._edit_mode.tracker, flow.entry("drawn")["y"]) == (None, 300)
 
 
 ORDERS = """from vgd_kernel import Flow, col

@@ -583,7 +583,7 @@ class Program(Recorder):
     def fresh_ids(self) -> Mapping[str, str]:
         """Return the ID that a new execution of the code gives each entry, by its live ID."""
         ids = {entry["id"]: entry["id"] for entry in self.flow}
-        reruns = self.flow._reruns if self.flow._tracker is None else None
+        reruns = self.flow._reruns if self.flow._edit_mode.tracker is None else None
         may_differ = self._committed is not None or (reruns and reruns.has_rewound)
         if may_differ and (replay := self._replayed()):
             fresh = ids | {id: replay.fresh[id] for id in replay.entries if id in ids}

@@ -137,7 +137,7 @@ class Recorder:
 
     @property
     def _is_paused(self) -> bool:
-        tracker = self.flow._tracker
+        tracker = self.flow._edit_mode.tracker
         return self._thread.is_paused or (tracker is not None and tracker.is_drawing)
 
     def record(self, call: Call, function: Callable[[], Any]) -> Any:

@@ -481,12 +481,13 @@ class Reruns:
 
     def _document(self) -> FlowDocument:
         """Return the flow as the code built it, without stored canvas changes."""
-        return self._flow if self._flow._tracker is None else self._flow._tracker.code
+        return self._flow._edit_mode.as_built(self._flow)
 
     def _write(self, entries: Entries) -> None:
         with self._program.unrecorded():
-            if self._flow._tracker is not None:
-                self._flow._tracker.replace_code(entries.values())
+            tracker = self._flow._edit_mode.tracker
+            if tracker is not None:
+                tracker.replace_code(entries.values())
             else:
                 self._flow.replace(entries.values())
 

@@ -31,10 +31,12 @@ from vgd_kernel.notebook.cells.replay import Draft
 from vgd_kernel.notebook.cells.writer import Positions
 from vgd_kernel.notebook.drawn.notebook import Cell, running_cell
 from vgd_kernel.notebook.drawn.store import Debouncer
+from vgd_kernel.notebook.edit_mode import CodeOnly
 from vgd_kernel.notebook.output import saved_output
 from vgd_kernel.notebook.variables import after_each_cell
 
 if TYPE_CHECKING:
+    from vgd_kernel.notebook.canvas import Canvas
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.ysync import FlowSync
     from vgd_kernel.services.inspection import Ask
@@ -93,11 +95,11 @@ class _Transaction:
     is_committed: bool = False
 
 
-class CellSession:
-    """Keeps the canvas of one flow and the cells that build it equal.
+class CellSession(CodeOnly):
+    """The `EditMode` that keeps the canvas of one flow and the cells that build it equal.
 
-    It is inactive while the flow has stored changes (``flow._tracker``). Its first transaction
-    moves them into the cells.
+    Since the code has every change, there is nothing to merge. The session is inactive while the
+    flow has stored changes (`EditTracker`). Its first transaction moves them into the cells.
     """
 
     def __init__(self, flow: Flow, program: Program, cell: Cell) -> None:
@@ -134,7 +136,7 @@ class CellSession:
     @property
     def is_active(self) -> bool:
         """Whether canvas edits go into the cells."""
-        return self._flow._tracker is None
+        return self._flow._edit_mode is self
 
     @property
     def sources(self) -> Mapping[str, str]:
@@ -305,7 +307,7 @@ class CellSession:
                 "and repeat the change.",
                 self._cell.id,
             )
-        if (tracker := self._flow._tracker) is not None:
+        if (tracker := self._flow._edit_mode.tracker) is not None:
             tracker.refuse()
             if (waiting := tracker.waiting()) and "waiting" not in choices:
                 question = (
@@ -339,7 +341,7 @@ class CellSession:
         self._steps[last.step] = _Step(last.cells, drafts, last.choices)
         if len(self._steps) > _MAX_STEPS:
             del self._steps[next(iter(self._steps))]
-        tracker = self._flow._tracker
+        tracker = self._flow._edit_mode.tracker
         before = last.base if tracker is None else tracker.code.by_id()
         if tracker is not None:
             tracker.adopt()
@@ -423,10 +425,10 @@ class CellSession:
     def _sync(self) -> FlowSync:
         return self._flow.canvas.widget.sync
 
-    def shown(self) -> None:
+    def shown(self, canvas: Canvas) -> None:
         """Connect to the flow's newly created canvas."""
-        self._flow.canvas.widget.on_update = self._receive
-        self._flow.canvas.questions.add(self.questions())
+        canvas.widget.on_update = self._receive
+        canvas.questions.add(self.questions())
         self._post_code(with_nodes=running_cell() is None)  # they follow when the cell has ended
 
     @document_lock

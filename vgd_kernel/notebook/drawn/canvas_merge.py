@@ -12,7 +12,7 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -50,6 +50,8 @@ from vgd_kernel.toolkit.security.redaction import REDACTED
 from vgd_kernel.toolkit.security.secret_stripping import without_secrets
 
 if TYPE_CHECKING:
+    from vgd_kernel.notebook.canvas import Canvas
+    from vgd_kernel.notebook.cells.session import CellSession
     from vgd_kernel.notebook.drawn.notebook import Notebook
     from vgd_kernel.notebook.flow import Flow
 
@@ -62,7 +64,7 @@ _LONGEST = 60
 
 
 class EditTracker:
-    """Tracks the canvas edits of one flow.
+    """The `EditMode` that stores the canvas edits of a flow apart from its code.
 
     Attributes:
         flow: The flow, with the edits applied.
@@ -70,7 +72,10 @@ class EditTracker:
         edits: The canvas edits by node ID.
         conflicts: The fields that both code and canvas changed. "Ours" is the canvas.
         store: Persists the edits.
+        successor: Takes over once the edits are in the cells, if cells can be written.
     """
+
+    is_automatic = False
 
     def __init__(self, flow: Flow, notebook: Notebook) -> None:
         """Treat the current flow as the code's version, and load its stored edits."""
@@ -87,15 +92,25 @@ class EditTracker:
         self._passed: dict[str, set[str]] = {}  # states of nodes that the code left behind
         self._own_change = self._by_hand = False
         self._stale, self._differs = True, False
+        self.successor: CellSession | None = None
         self.store = EditStore(self, notebook)
         self.take(self.store.read())
         self._unobserve = flow.observe(self._changed)
 
+    @property
+    def tracker(self) -> EditTracker:
+        return self
+
+    @property
+    def sources(self) -> Mapping[str, str] | None:
+        return None if self.successor is None else self.successor.sources
+
     def close(self) -> None:
         """Stop tracking a flow without edits, because its canvas now writes into the cells."""
+        assert self.successor is not None, "only a flow whose cells can be written changes its mode"
         self._unobserve()
         self.store.hand_over()
-        self.flow._tracker = None
+        self.flow._edit_mode = self.successor
 
     # Merging
 
@@ -164,6 +179,11 @@ class EditTracker:
         if self.conflicts:
             raise FlowError(self._question(self.conflicts[0], len(self.conflicts) - 1))
 
+    def require_resolved(self) -> None:
+        """Raise as `refuse` does. An unattended run also logs how it differs from its code."""
+        self.refuse()
+        self.store.log_overrides()
+
     def _question(self, conflict: Conflict, others: int) -> str:
         entry = next(e for e in (self.code, self.flow) if conflict.id in e).entry(conflict.id)
         name = entry_name(entry)
@@ -208,7 +228,16 @@ class EditTracker:
         edits = count(self.edits)
         return {"edits": edits} if edits else None
 
+    def for_output(self) -> dict[str, Any]:
+        data = dict(self.store.for_output())
+        if summary := self.summary():
+            data["kept"] = summary
+        return data
+
     # Changes from the code
+
+    def as_built(self, flow: FlowDocument) -> FlowDocument:
+        return self.code
 
     def id_of(self, name: str) -> str:
         """Return the ID of the node with this name in the code, even if the canvas renamed it."""
@@ -297,13 +326,16 @@ class EditTracker:
         self.settle()
 
     @contextmanager
-    def by_hand(self) -> Iterator[None]:
+    def drawing(self) -> Iterator[None]:
         """Record changes made from Python as canvas edits."""
         self._by_hand = True
         try:
             yield
         finally:
             self._by_hand = False
+
+    def restoring(self) -> AbstractContextManager[None]:
+        return self.drawing()
 
     def answered(self, open: Sequence[Mapping[str, Any]]) -> None:
         """Accept the conflicts that remain on the canvas. The others were resolved there.
@@ -512,13 +544,13 @@ class EditTracker:
             self.edits[id] = replace(edit, passed=frozenset(passed))
         self.store.schedule_save()
 
-    def shown(self) -> None:
+    def shown(self, canvas: Canvas) -> None:
         """Connect to the flow's newly created canvas."""
-        canvas = self.flow._canvas
-        assert canvas is not None, "it was made just now"
         canvas.widget.sync.answered = self.answered
         self.show_conflicts()
         self.store.post_status(again=True)
+        if self.successor is not None:  # it answers the request to move the edits into the cells
+            self.successor.shown(canvas)
 
     def show_conflicts(self) -> None:
         if self.flow._canvas is not None:

@@ -93,9 +93,10 @@ class FlowEdits:
 def edit_questions(flow: Flow) -> dict[str, Ask]:
     def drawn() -> EditTracker:
         flow.take_edits()
-        if flow._tracker is None:
+        tracker = flow._edit_mode.tracker
+        if tracker is None:
             raise FlowError("This canvas is not in a notebook. Edit the flow file instead.")
-        return flow._tracker
+        return tracker
 
     def flows() -> dict[str, Any]:
         there = drawn()

@@ -62,7 +62,8 @@ def jobs_of(flow: Flow) -> Iterator[Copy]:
     if not files or (server := known_server()) is None:
         return
     files += [scheduled_file(file) for file in files]
-    orphans = orphaned_jobs(flow._session.sources) if flow._session else set()
+    sources = flow._edit_mode.sources
+    orphans = set() if sources is None else orphaned_jobs(sources)
     for job in server.jobs():
         if file := next((each for each in files if runs_file(job, each, server, "")), None):
             entries = portable(flow._with_fresh_ids(), flow.registry, warns=False)
