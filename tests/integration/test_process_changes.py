@@ -1,4 +1,4 @@
-"""The user's interpreter is as it was after the last run stops."""
+"""The user's interpreter is as it was after the last run stops; most runs never patch it."""
 
 import subprocess
 import sys
@@ -15,7 +15,7 @@ pytestmark = pytest.mark.integration
 SETUP = f"""
 import sys
 sys.path.append({str(Path(interpreter_state.__file__).parent)!r})
-from interpreter_state import changes, snapshot
+from interpreter_state import changes, snapshot, standard_library_patches
 before = snapshot()
 assert before["grammar"]
 import vgd_kernel as vgd
@@ -44,6 +44,7 @@ for _ in range(2):
     run = start("a")
     check(run, "a!")
     assert {"builtins.open", "builtins.__import__", "finders"} <= set(changes(before))
+    assert "multiprocessing.spawn.get_preparation_data" in standard_library_patches(before)
     run.stop()
     assert changes(before) == [], changes(before)
 """
@@ -165,6 +166,37 @@ def test_a_fresh_interpreter_is_unchanged(root, code):
     assert result.returncode == 0, result.stderr
 
 
+IN_THE_WORKING_DIRECTORY = """
+import pathlib
+pathlib.Path("sales.csv").write_text("region,units\\nnorth,3\\nsouth,50\\n")
+pathlib.Path("rates.py").write_text("VAT = 2")
+
+def patched():
+    return standard_library_patches(before) + snapshot()["finders"]
+
+PROBE = '''
+import sys, rates
+assert open("t.txt").read() == "!" and rates.VAT == 2
+return {"payload": sys.modules["__main__"].patched()}
+'''
+built = vgd.Flow()
+rows = built.read_table("sales.csv").filter_rows(vgd.col("units") > 40).write_table("big.csv")
+rows.python(PROBE, name="loop").python(PROBE, name="thread", run_in="thread")
+for is_saved in (False, True):
+    flow = vgd.Flow.load(built.save()) if is_saved else built
+    with flow.run() as run:
+        run.wait(None)
+        seen = [run.output("loop"), run.output("thread"), patched()]
+    assert seen == [[], [], []], seen
+"""
+
+
+def test_a_flow_in_the_working_directory_patches_nothing_in_the_standard_library(root):
+    (root / "script.py").write_text(SETUP + IN_THE_WORKING_DIRECTORY)
+    result = subprocess.run((sys.executable, "script.py"), cwd=root, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+
+
 AUTORELOAD = """
 import os, pathlib, sys, time
 from IPython import InteractiveShell
@@ -254,15 +286,23 @@ def test_the_client_draws_no_random_numbers():
     subprocess.run((sys.executable, "-c", RANDOM), check=True)
 
 
-@pytest.mark.parametrize("name", ["python3", "vgd"])
-def test_a_kernel_is_unchanged(root, name):
+@pytest.mark.parametrize(
+    ("name", "code"),
+    [
+        ("python3", ONE_RUN + OVERLAPPING_RUNS),
+        ("vgd", ONE_RUN + OVERLAPPING_RUNS),
+        ("python3", IN_THE_WORKING_DIRECTORY),
+    ],
+    ids=["python3", "vgd", "during a run in the working directory"],
+)
+def test_a_kernel_is_unchanged(root, name, code):
     manager = kernel_manager(name)
     manager.start_kernel(cwd=str(root))
     client = manager.blocking_client()
     client.start_channels()
     try:
         client.wait_for_ready(timeout=60)
-        reply = client.execute_interactive(SETUP + ONE_RUN + OVERLAPPING_RUNS, timeout=120)
+        reply = client.execute_interactive(SETUP + code, timeout=120)
         assert reply["content"]["status"] == "ok", reply["content"]
     finally:
         client.stop_channels()

@@ -13,7 +13,7 @@ import signal
 import sys
 import warnings
 from pathlib import Path
-from types import ModuleType
+from types import FunctionType, ModuleType
 from typing import Any
 
 PRELOADED = ("ast", "asyncio", "sqlite3", "ssl", "subprocess", "apsw", "typing_extensions")
@@ -56,3 +56,22 @@ def changes(before: dict[str, Any]) -> list[str]:
     """Return the names of the entries that differ from a snapshot."""
     now = snapshot()
     return sorted(name for name, value in before.items() if now.get(name) != value)
+
+
+def standard_library_patches(before: dict[str, Any]) -> list[str]:
+    """Return the functions, classes and methods of the standard library that were replaced.
+
+    A module that was loaded after the snapshot is searched for functions of VisualGridDev.
+    """
+    patched = []
+    for name, value in snapshot().items():
+        package, dot, _ = name.partition(".")
+        if not dot or package not in sys.stdlib_module_names:
+            continue
+        if name in before:
+            is_patched = value != before[name]
+        else:
+            is_patched = type(value) is FunctionType and "vgd_kernel" in value.__code__.co_filename
+        if is_patched:
+            patched.append(name)
+    return patched
