@@ -3,6 +3,10 @@
 ``age --decrypt`` can open a backup without VisualGridDev. Only ``scrypt`` recipients are supported.
 Each 64 KiB chunk is authenticated with its number and a last-chunk flag, so a modified or truncated
 file does not decrypt.
+
+The primitives come from ``cryptography``; only the file format is written here. The age library
+pyrage (1.4) does not fit: it has no wheel for Linux with musl, its passphrase functions need the
+whole backup in memory, and they cannot limit the memory that scrypt takes (`WORK`, `MAX_WORK`).
 """
 
 import base64
