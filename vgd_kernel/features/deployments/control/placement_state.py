@@ -23,7 +23,7 @@ Each replica (see `vgd_kernel.features.deployments.replicas`) is in one phase:
               needs a new revision or a start by the user
 
 A replica's epoch grows with every start, so that an earlier run is recognized as stale and stopped.
-`Place` is persisted before `StartOn` (STYLE 4: effects are executed in order).
+`Place` is persisted before `StartOn`, because effects are executed in order.
 `deployments.planner` chooses the workers. A replica on a draining worker keeps running there until
 another one fits.
 
