@@ -109,7 +109,7 @@ class FolderUse:
             if not node.config:
                 continue
             for needed in dict.fromkeys(node.config.input_files()):
-                if needed.is_module and not with_modules:
+                if needed.is_template or (needed.is_module and not with_modules):
                     continue
                 folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
                 if needed.access != "read" or os.path.normpath(needed.name) in folder.created:

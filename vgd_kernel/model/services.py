@@ -324,6 +324,3 @@ DUE_TIME_VARIABLE = "VGD_DUE_TIME"
 
 DUE_PARAMETER_VARIABLE = "VGD_DUE_PARAMETER"
 """The environment variable that names the parameter for the due time, if any."""
-
-DATE_PLACEHOLDER = "{date}"
-"""In the name of a file that a node writes: the date of the due time, or today outside of jobs."""

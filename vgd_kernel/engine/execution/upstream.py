@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection
 from dataclasses import replace
+from functools import partial
 
 from vgd_kernel.engine.execution import diagnosis
 from vgd_kernel.engine.execution.run_components import RunComponents
@@ -28,7 +29,7 @@ def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
             nodes[id] = UpstreamNode(
                 label, config, tuple(enabled), id in senders, id in left_out, (*sorted(disabled),),
                 tuple(wires_of(entries[id])), id in plan.first_steps,
-                id in plans and plans[id].may_wait,
+                id in plans and plans[id].may_wait, partial(plan.environment.get, entries[id]),
             )  # fmt: skip
             pending += enabled
     if plan.is_batch and not _is_fed_by_worker(components, nodes):

@@ -15,6 +15,7 @@ from vgd_kernel.features.environments.uv import PackageError
 from vgd_kernel.system.live_files import is_side_file, open_content
 from vgd_kernel.toolkit.python.code_analysis import python_paths
 from vgd_kernel.toolkit.python.environment import Entries, declarations, python_sources
+from vgd_kernel.toolkit.runtime.path_templates import as_glob
 
 MAX_BYTES, MAX_FILES = 100_000_000, 2000
 """Limits for the files of one bundle, which the server stores with the revision."""
@@ -105,7 +106,7 @@ def _files(path: Path, pattern: str = "**") -> list[Path]:
 
 
 def _listed(folder: Path, name: str) -> list[Path]:
-    paths = [folder / name] if (folder / name).exists() else _matches(folder, name)
+    paths = [folder / name] if (folder / name).exists() else _matches(folder, as_glob(name))
     if files := [file for path in paths for file in _files(path) if not is_side_file(file)]:
         return files
     raise PackageError(

@@ -428,6 +428,10 @@ class Columns(Symbol):
         """Return the date on which the flow runs."""
         return _function("col.today()", "today")
 
+    def due_date(self) -> Column:
+        """Return the due date of a job's run, also in a backfill; outside of jobs, today."""
+        return _function("col.due_date()", "due_date")
+
     def count(self) -> Column:
         """Return the number of rows of each group; for ``group_rows``."""
         result = Column("col.count()", None)
@@ -514,7 +518,8 @@ def expression_of(syntax: Syntax) -> Any:
         return -parts[0]
     if name == "env":
         return expr.env(*parts)
-    if name in ("if", "concat", "row_number", "today") or (name == "date" and len(parts) > 1):
+    builds_date = name == "date" and len(parts) > 1
+    if name in ("if", "concat", "row_number", "today", "due_date") or builds_date:
         return getattr(col, "when" if name == "if" else name)(*parts)
     if name in ("min", "max") and len(parts) > 1:
         return (col.least if name == "min" else col.greatest)(*parts)

@@ -31,12 +31,14 @@ Access = Literal["read", "append", "write"]
 class Input:
     """A file, folder or pattern that a node uses, or with ``is_module`` a module it imports.
 
-    With an ``access`` other than ``read``, the node creates the file if it is missing.
+    With an ``access`` other than ``read``, the node creates the file if it is missing. With
+    ``is_template``, the name has yet to be expanded; see `path_templates`.
     """
 
     name: str
     is_module: bool = False
     access: Access = "read"
+    is_template: bool = False
 
 
 class FlowFolder(Protocol):

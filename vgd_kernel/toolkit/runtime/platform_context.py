@@ -5,11 +5,11 @@ them. Every context has them at run time.
 """
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol, cast
 
 from vgd_kernel.model.context import Context, Send
-from vgd_kernel.model.message import Message
+from vgd_kernel.model.message import UNDEFINED, Message
 from vgd_kernel.model.node import Node
 from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release
 
@@ -28,6 +28,7 @@ class UpstreamNode:
         wires: The output and the receiver's ID of each of its own wires.
         is_first_step: It gets a message when a user or a job runs the flow.
         waits: The engine makes it wait for all its branches.
+        env: Its own ``ctx.env``.
     """
 
     label: str
@@ -39,6 +40,7 @@ class UpstreamNode:
     wires: tuple[tuple[int, str], ...] = ()
     is_first_step: bool = False
     waits: bool = False
+    env: Callable[[str], Any] = field(default=lambda name: UNDEFINED, compare=False)
 
 
 class PlatformContext(Context, Protocol):

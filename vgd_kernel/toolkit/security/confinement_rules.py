@@ -19,6 +19,7 @@ from vgd_kernel.model.function_node import FunctionNode
 from vgd_kernel.model.node import FindService, Node, NodeSpec
 from vgd_kernel.model.registry import Registry, builtin_packages, installed
 from vgd_kernel.toolkit.runtime.folders import Access, absolute_file
+from vgd_kernel.toolkit.runtime.path_templates import is_template
 from vgd_kernel.toolkit.security.confinement import Policy, SandboxError, how_to_grant, listed
 from vgd_kernel.toolkit.security.guard import NO_GUARD, Reach, guard_of
 
@@ -161,7 +162,9 @@ def refused_reach(reach: Reach, service: FindService) -> Iterator[tuple[str, str
     """Yield the paths and hosts that a guard refuses, as `refusals` does; nothing is created."""
     guard = guard_of(service)
     for kind, names in (("read", reach.read), ("write", reach.write)):
-        for name in (name for name in names if "${" not in name and "$(" not in name):
+        for name in names:
+            if "${" in name or "$(" in name or is_template(name):
+                continue  # the node asks the guard about the expanded path
             try:
                 path = absolute_file(service, name, cast("Access", kind), checked=False)
                 if not guard.allows_path(path, write=kind == "write"):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Iterable
+from contextlib import suppress
 from dataclasses import replace
 from itertools import combinations
 from pathlib import Path
@@ -21,7 +22,7 @@ from vgd_kernel.features.jobs.nodes._steps import (
 )
 from vgd_kernel.model import UNDEFINED, Context, Label, Message, Node, NodeSpec, Receive, text_field
 from vgd_kernel.model.catalog.type_names import builtin_type
-from vgd_kernel.model.errors import ExpressionError
+from vgd_kernel.model.errors import ExpressionError, FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import RUN_IDS
@@ -29,6 +30,7 @@ from vgd_kernel.model.services import RESUMED_SINCE, NotebookResult, NotebookRun
 from vgd_kernel.system.live_files import file_digest, write_ahead_log
 from vgd_kernel.toolkit.runtime.branches import leading_to
 from vgd_kernel.toolkit.runtime.folders import Input, folder_of, inputs_named
+from vgd_kernel.toolkit.runtime.path_templates import Lookup, expand_path, is_template
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Reach, guard_of
 
@@ -205,6 +207,9 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
         if not config.spec.step:
             settings.append(config.model_dump_json(exclude={"name"}))
             files += (Input(f"{it.name}.py") if it.is_module else it for it in config.input_files())
+            paths = _expanded_paths(config, node.env, ctx.time())
+            settings += paths
+            files += inputs_named(*paths)
             if builtin_type(config) in _WRITERS and isinstance(name := msg.get("filename"), str):
                 files += inputs_named(name, access="write")
         elif run_id := getattr(ctx.shared(id), "run_id", ""):
@@ -216,6 +221,17 @@ async def lineage_of(ctx: Context, msg: Message) -> list[str]:
     locate = folder_of(ctx.service).path.joinpath
     stamps = await asyncio.to_thread(_stamps, files, locate) if files else []
     return [*sorted(map(str, runs.values())), *settings, *stamps]
+
+
+def _expanded_paths(config: Node, lookup: Lookup, now_s: float) -> list[str]:
+    """Return the paths and URLs that a node's templates stand for in this run."""
+    templates = [file.name for file in config.input_files() if file.is_template]
+    templates += (value for _, value in config if isinstance(value, str) and "://" in value)
+    paths = []
+    for template in filter(is_template, templates):
+        with suppress(FlowError):  # its own node reports that
+            paths.append(expand_path(template, lookup, now_s))
+    return paths
 
 
 def ambiguous_results(ctx: Context, msg: Message) -> dict[str, str]:

@@ -24,10 +24,11 @@ from typing import Any
 from vgd_kernel.features.jobs.running.folder import RUNS, USED
 from vgd_kernel.features.jobs.running.notebook_parameters import code_of, read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
-from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
+from vgd_kernel.model.services import DUE_TIME_VARIABLE
 from vgd_kernel.system.files import atomic_writer, file_stamp, locked_folder
 from vgd_kernel.system.live_files import file_digest, is_side_file
 from vgd_kernel.system.process import pid_exists
+from vgd_kernel.toolkit.runtime.path_templates import DATE
 from vgd_kernel.toolkit.security.guard import Guard
 from vgd_kernel.toolkit.values.serialize import to_jsonable
 
@@ -41,8 +42,8 @@ MAX_HASHED_BYTES = 50_000_000
 
 _RECORDING = threading.Lock()
 
-_DATING_NODES = re.compile(r"""write table|WriteTable|\breport\\?["']|\bReport\(""")
-"""The node types that fill in `DATE_PLACEHOLDER`; without one, that text is part of an f-string."""
+_DATING_NODES = re.compile(r"""(?i:(read|write)[ _]?(table|api))|\breport\\?["'(]|\bReport\(""")
+"""The node types that fill in ``{date}``; without one, that text is part of an f-string."""
 
 
 _USES = re.compile(
@@ -294,7 +295,7 @@ def reads_due_time(notebook: Path) -> bool:
 
 
 def has_dated_file_names(target: Path) -> bool:
-    """Return whether a notebook or flow seems to have a node that puts a date in a file name."""
+    """Return whether a notebook or flow seems to use the due date in a path or a formula."""
     is_notebook = target.suffix == ".ipynb"
     return _has_dated_file_names(
         _all_code(target) if is_notebook else target.read_text(encoding="utf-8")
@@ -302,7 +303,7 @@ def has_dated_file_names(target: Path) -> bool:
 
 
 def _has_dated_file_names(code: str) -> bool:
-    return DATE_PLACEHOLDER in code and _DATING_NODES.search(code) is not None
+    return "due_date(" in code.lower() or bool(DATE.search(code) and _DATING_NODES.search(code))
 
 
 def _all_code(notebook: Path) -> str:

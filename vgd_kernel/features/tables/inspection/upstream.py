@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
@@ -13,6 +14,7 @@ from vgd_kernel.engine.planning.compile import NodePlan, Plan
 from vgd_kernel.features.tables.inspection.function_previews import sandboxed_call
 from vgd_kernel.features.tables.nodes._file_rows import keeps_index, numbered_by
 from vgd_kernel.features.tables.nodes._helpers import functions
+from vgd_kernel.features.tables.nodes._table_files import TableFileNode, name_to_read
 from vgd_kernel.features.tables.nodes.pipe import Pipe
 from vgd_kernel.features.tables.preview import (
     PREVIEW_ROWS,
@@ -30,6 +32,7 @@ from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
 from vgd_kernel.toolkit.python.libraries import need_libraries
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes
 from vgd_kernel.toolkit.security.confinement_rules import check_allowed
 from vgd_kernel.toolkit.values.deferred import is_deferred
@@ -192,6 +195,9 @@ class Upstream:
         for name, hint in config.spec.form.items():
             text = str(node.entry.get(name, "")).strip() if hint.get("widget") == "file" else ""
             is_read = not hint.get("writes")
+            if text and isinstance(config, TableFileNode):
+                text = self._expanded(node, text, is_read=is_read)
+                config = config.model_copy(update={name: text})
             if is_read and _ADDRESS.search(text) and text not in self.addresses:
                 raise UnapprovedAddressError(text)
             if is_read and text:
@@ -222,6 +228,12 @@ class Upstream:
             self.is_cut = True
             return value.head(PREVIEW_ROWS).copy()
         return value
+
+    def _expanded(self, node: NodePlan, template: str, *, is_read: bool) -> str:
+        lookup = partial(self.plan.environment.get, node.entry)
+        if is_read:
+            return name_to_read(template, lookup, time.time(), self._located)
+        return expand_path(template, lookup, time.time())
 
     def _located(self, text: str) -> str:
         name = text.strip().strip('"')

@@ -68,7 +68,9 @@ _BOUNDS: dict[str, Callable[[int, int], int]] = {
 """Computes the bound of an integer result from the bounds of the operands."""
 
 
-_KEEP_DAYS = ("today", "+", "-", "add_months", "if", "coalesce", "min", "max", "previous")
+_KEEP_DAYS = (
+    "today", "due_date", "+", "-", "add_months", "if", "coalesce", "min", "max", "previous",
+)  # fmt: skip
 _DECIMAL_SIGNS = ("+", "-", "*", "/")
 _MIRRORED = {"<": ">", "<=": ">=", ">": "<", ">=": "<=", "==": "==", "!=": "!="}
 

@@ -558,6 +558,8 @@ FUNCTIONS = {function.signature.partition("(")[0]: function for function in (
     _F("hours(duration)", "A duration in hours: 7:30 is 7.5.", "number",
        "({0}.dt.total_seconds() / 3600)"),
     _F("env(name)", "A flow parameter or environment variable.", "unknown", _unset_variable),
+    _F("due_date()", "The due date of a job's run, also in a backfill; otherwise today.", "date",
+       "pd.Timestamp.now().normalize()", True),
     _F("today()", "Today's date, also in a backfill; today() - 7 is a week ago.", "date",
        "pd.Timestamp.now().normalize()", True),
 )}  # fmt: skip

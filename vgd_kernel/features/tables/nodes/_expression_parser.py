@@ -20,12 +20,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, replace
+from datetime import datetime
 from functools import lru_cache
 from typing import Any, Literal, NamedTuple
 
 from vgd_kernel.features.tables.nodes._columns import read_number
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model.services import DUE_TIME_VARIABLE
 
 Span = tuple[int, int]
 
@@ -47,7 +50,9 @@ _TOKEN = re.compile(
     re.VERBOSE,
 )
 _VARIABLE = re.compile(
-    r"""(?i:env)\s*\(\s*(?P<variable>"[^"]*"|'[^']*')\s*\)|""" + _TOKEN.pattern, re.VERBOSE
+    r"""(?i:env)\s*\(\s*(?P<variable>"[^"]*"|'[^']*')\s*\)|"""
+    r"(?P<due_date>(?i:due_date)\s*\(\s*\))|" + _TOKEN.pattern,
+    re.VERBOSE,
 )
 _SPELLINGS = {"=": "==", "<>": "!=", "^": "**"}
 _COMPARISONS = ("==", "!=", "<", "<=", ">", ">=")
@@ -122,15 +127,31 @@ def parse(text: str, field: str = "expression") -> Syntax:
 
 
 def with_variables(text: str, lookup: Callable[[str], Any]) -> str:
-    """Replace each ``env("NAME")`` that has a value with a constant, never with a formula."""
+    """Replace each ``env("NAME")`` that has a value with a constant, never with a formula.
+
+    In a job, ``due_date()`` becomes a constant too, so that every process and cache sees its value.
+    """
 
     def constant(match: re.Match[str]) -> str:
+        if match["due_date"]:
+            return _due_date(lookup(DUE_TIME_VARIABLE)) or match[0]
         value = lookup(match["variable"][1:-1]) if match["variable"] else None
         if isinstance(value, str):
             return "'" + value.replace("'", "''") + "'"
         return f"({value})" if isinstance(value, int | float) else match[0]
 
     return _VARIABLE.sub(constant, text)
+
+
+def _due_date(due_time: Any) -> str:
+    """Return a formula for the date of a due time; empty outside of jobs."""
+    if not (isinstance(due_time, str) and due_time):
+        return ""
+    day = due_time.replace("'", "''")  # the step reports one that is invalid
+    with suppress(ValueError):
+        day = datetime.fromisoformat(due_time).date().isoformat()
+    # a typed-out day stands for all its hours, but a calculated one is midnight, like today()
+    return f"(date('{day}') + 0)"
 
 
 def _tokens(text: str, field: str) -> Iterator[_Token]:

@@ -39,7 +39,8 @@ class Reads:
         constants = (str(node.value) for call in dates for node in call.find("constant"))
         parses_now = any(re.match(CLOCK_WORD, constant) for constant in constants)
         columns = {node.value for node in syntax.find("column")}
-        return cls(columns, clock=parses_now or syntax.has("call", "today"))
+        uses_today = syntax.has("call", "today") or syntax.has("call", "due_date")
+        return cls(columns, clock=parses_now or uses_today)
 
     def includes(self, column: object) -> bool:
         """Return whether the step reads a column."""

@@ -1,6 +1,6 @@
 """Shared code of *read table* and *write table*: file options, S3 settings and paths.
 
-The options are formats, encodings and separators. A path may contain ``{date}``.
+The options are formats, encodings and separators. A path may be a template (`path_templates`).
 """
 
 from __future__ import annotations
@@ -8,7 +8,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Mapping
 from dataclasses import replace
-from datetime import UTC, datetime
+from glob import iglob
 from typing import Any, ClassVar, Literal
 
 from pydantic import Field
@@ -17,12 +17,11 @@ from vgd_kernel.model import Context, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Form, hint
-from vgd_kernel.model.services import DATE_PLACEHOLDER, DUE_TIME_VARIABLE
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.toolkit.runtime.folders import Access
+from vgd_kernel.toolkit.runtime.path_templates import Lookup, expand_path, is_template
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 from vgd_kernel.toolkit.security.guard import Reach, guard_of, hosts_named
-from vgd_kernel.toolkit.values.typed_inputs import environment_text
 
 FORMATS = {
     "": "Automatic", "csv": "CSV or TSV", "excel": "Excel", "parquet": "Parquet",
@@ -103,21 +102,30 @@ def locator(ctx: Context, access: Access = "read") -> Callable[[str], str]:
     return locate
 
 
-def with_date(name: str, ctx: Context) -> str:
-    """Return a file name with the due date of the job's run, or with today's outside of jobs.
+def name_to_read(template: str, lookup: Lookup, now_s: float, locate: Callable[[str], str]) -> str:
+    """Return the expanded path, unless only a file with the braces in its name exists.
 
     Raises:
-        FlowError: The variable with the due time holds something else.
+        FlowError: The template cannot be expanded.
     """
-    if DATE_PLACEHOLDER not in name:
-        return name
-    moment = datetime.fromtimestamp(ctx.time(), UTC).astimezone()
-    if due_time := environment_text(DUE_TIME_VARIABLE, ctx):
-        try:
-            moment = datetime.fromisoformat(str(due_time))
-        except ValueError:
-            raise FlowError(
-                f"{DUE_TIME_VARIABLE} is {due_time!r}, which is not a valid date for {name}. Set "
-                "it to an ISO 8601 date or time, or unset it."
-            ) from None
-    return name.replace(DATE_PLACEHOLDER, moment.date().isoformat())
+    if not is_template(template):
+        return template
+    try:
+        name = expand_path(template, lookup, now_s)
+    except FlowError:
+        if _exists(template, locate):
+            return template
+        raise
+    is_literal = not _exists(name, locate) and _exists(template, locate)
+    return template if is_literal else name
+
+
+def _exists(name: str, locate: Callable[[str], str]) -> bool:
+    """Return whether a local file or a match of a pattern exists, and may be read."""
+    if "://" in name:
+        return False
+    try:
+        path = os.path.expanduser(locate(name))  # noqa: PTH111 - never raises
+    except FlowError:
+        return False
+    return os.path.lexists(path) or any(iglob(path, recursive=True))  # noqa: PTH207 - may be absolute

@@ -46,7 +46,7 @@ class AddColumn(TableStep):
     - **Strings**: `concat`, `lower`, `upper`, `trim`, `length`, `left`, `right`, `substring`,
       `replace`, `contains`, `starts_with`, `ends_with`, `matches`, `text`
     - **Dates**: `year`, `quarter`, `month`, `day`, `weekday`, `hour`, `minute`, `today`, `week`,
-      `iso_year`, `add_months`, and `date` of text or of year, month and day
+      `iso_year`, `add_months`, a job's `due_date`, and `date` of text or of year, month and day
     - **Flow parameters**: `env`; for example, `price * env("RATE")`
     - **Durations**: `duration`, `hours`; for example, `hours(worked) * rate` or `worked > "8:00"`
 

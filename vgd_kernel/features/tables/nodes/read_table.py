@@ -32,6 +32,7 @@ from vgd_kernel.features.tables.nodes._table_files import (
     TableFileNode,
     locator,
     name_of,
+    name_to_read,
     separator_of,
 )
 from vgd_kernel.features.tables.nodes._warnings import show_result
@@ -44,6 +45,7 @@ from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.node import FiresOn
 from vgd_kernel.toolkit.python.libraries import import_in_background
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.path_templates import VARIABLE, is_template
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.runtime.reuse import Reuse, reuse_of
 from vgd_kernel.toolkit.security.guard import guard_of
@@ -107,7 +109,8 @@ class ReadTable(TableFileNode):
     **File** is a file, a folder, a pattern such as `sales-*.csv`, a URL or `s3://bucket/key` (needs
     the `s3` extra). Several files are concatenated; gz and zip are unpacked, up to 4 GiB.
     Subfolders such as `year=2024` become columns. With `*` as the sheet, all sheets of a workbook
-    are concatenated, and the column `sheet` has their names.
+    are concatenated, and the column `sheet` has their names. In the path, `{date}` is today or a
+    job's due date, `{date-1}` the day before, `{date:%Y/%m}` a format, and `${name}` a parameter.
 
     Empty settings are detected automatically, and the form shows the result. Titles above the table
     and totals and notes below it are skipped. Codes such as `01067` stay text. A column that could
@@ -270,7 +273,8 @@ class ReadTable(TableFileNode):
 
     def is_pure(self) -> bool:
         """Return whether it reads a local file, and so sends no request."""
-        return bool(self.path) and "://" not in self.path and not has_environment(self.path)
+        fixed_part = VARIABLE.sub("", self.path)  # only a whole variable can be a URL
+        return bool(fixed_part) and "://" not in fixed_part and not has_environment(fixed_part)
 
     def fires_on(self) -> FiresOn:
         """Return whether it has a file to read at the start."""
@@ -289,7 +293,8 @@ class ReadTable(TableFileNode):
         return pandas_code(name_of(self.path, {}), options_of(self), result)
 
     def input_files(self) -> Iterable[Input]:
-        return inputs_named(name_of(self.path, {}))
+        files = inputs_named(name_of(self.path, {}))
+        return [replace(file, is_template=is_template(file.name)) for file in files]
 
     def start(self, ctx: Context) -> Receive:
         """Read one file at a time, in a thread."""
@@ -419,7 +424,10 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
     async def work(msg: Message) -> Message:
         ticks, began_s = ctx.every(_PROGRESS_S, show_progress), time.perf_counter()
         try:
-            name = "" if _has_content(node, msg) else locate(name_of(node.path, msg))
+            filename = name_of(node.path, msg)
+            if is_template(node.path):
+                filename = name_to_read(filename, ctx.env, ctx.time(), locate)
+            name = "" if _has_content(node, msg) else locate(filename)
             options = replace(options_of(node), progress=progress, guard=guard_of(ctx.service))
             read = partial(_read_or_reuse, reuse, name, msg, options)
             reading = await scan_or_read(ctx, name, options, read)
@@ -434,7 +442,7 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         msg["payload"] = reading.frame
         await convert_payload(msg, keeps_arrow=platform(ctx).may_defer)
         if name:
-            msg["filename"] = reading.files[0] if "://" in name else name_of(node.path, msg)
+            msg["filename"] = reading.files[0] if "://" in name else filename
             msg[READ_FROM] = msg["filename"]
         msg.pop("warnings", None)
         if reading.warnings:

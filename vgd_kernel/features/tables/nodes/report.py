@@ -14,7 +14,6 @@ from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
-from vgd_kernel.features.tables.nodes._table_files import with_date
 from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
 from vgd_kernel.model import (
@@ -36,6 +35,7 @@ from vgd_kernel.model.message import SENDER, step_results
 from vgd_kernel.nodes.storage._files import located
 from vgd_kernel.toolkit.python.libraries import import_in_background
 from vgd_kernel.toolkit.runtime.folders import default_file
+from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Reach
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME
@@ -55,8 +55,8 @@ class Report(Node):
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
     without a network. In a job it is one of the run's files, and can be emailed. **File** always
-    gets that ending, and `{date}` in it is replaced with today's date, or with the scheduled date
-    in a job run. **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
+    gets that ending, and may contain `{date}` (today or a job's due date), `{date-1}` and
+    `${parameter}`. **Also save as PDF** needs Chromium, Chrome or Edge on the machine.
 
     **Input**: in `payload` a chart from a *plot* node or Plotly, a table, Markdown, or a number.
     Sections are in the order of their nodes on the canvas, from top to bottom, unless the code sets
@@ -291,7 +291,7 @@ class SectionCollector:
     async def _write(self, suffix: str, data: bytes) -> Path:
         """Write the file where the form says, and in a job's run also among its results."""
         node, folder = self._node, self._publishing.run_folder
-        stem = with_date(_stem(node), self._ctx)
+        stem = expand_path(_stem(node), self._ctx.env, self._ctx.time())
 
         def store() -> Path:
             if stem:

@@ -36,7 +36,6 @@ from vgd_kernel.features.tables.nodes._table_files import (
     locator,
     name_of,
     separator_of,
-    with_date,
 )
 from vgd_kernel.features.tables.nodes._warnings import show_result
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -47,6 +46,7 @@ from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import READ_FROM
 from vgd_kernel.model.services import limits_of
 from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.path_templates import expand_dates, expand_path
 from vgd_kernel.toolkit.runtime.reuse import reuse_of
 from vgd_kernel.toolkit.security.guard import guard_of
 
@@ -62,9 +62,9 @@ _NO_RESULT = (
 class WriteTable(TableFileNode):
     """Writes a table as CSV, Excel, Parquet, Feather, JSON, JSON Lines or SQLite.
 
-    The extension of **File** determines the format; `{date}` in it is replaced with today's date
-    (`2024-01-31`), or with the scheduled date in a job run, so a backfill writes a file for each
-    day. The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced
+    The extension of **File** determines the format. In the path, `{date}` is today (`2024-01-31`)
+    or a job's due date, `{date-1}` the day before, `{date:%Y/%m}` a format, and `${name}` a
+    parameter. The name may be `s3://bucket/key` (needs the `s3` extra). A file is replaced
     atomically. In a workbook or an SQLite file, only the named **Sheet or table** is replaced, so
     several nodes can write to one file. **Append** adds the rows below the existing ones, matching
     the columns by name. With **Partition by**, **File** is a local folder of Parquet files, whose
@@ -216,8 +216,8 @@ class WriteTable(TableFileNode):
         """Return the call of pandas that writes the file."""
         from vgd_kernel.features.tables.nodes._formats.writing import pandas_code  # heavy
 
-        if not self.path or has_environment(self.path) or "{date}" in self.path:
-            raise TableError("its file name depends on the message, the environment or the date.")
+        if not self.path or has_environment(self.path):
+            raise TableError("its file name comes from the message or the environment.")
         return pandas_code(tables[0].name, tables[0].frame, self.path, self.file_style())
 
     def input_files(self) -> Iterable[Input]:
@@ -231,7 +231,8 @@ class WriteTable(TableFileNode):
         """Return the name of the file for a message; empty if there is none."""
         if not self.path and msg.get("filename") == msg.get(READ_FROM):
             return ""  # a node that was just dropped must not replace the data
-        return with_date(name_of(self.path, msg), ctx)
+        expand = expand_path if self.path else expand_dates  # a message must not read variables
+        return expand(name_of(self.path, msg), ctx.env, ctx.time())
 
     def _for_empty_list(self, frame: Any, name: str, *, is_miswired: bool) -> Any:
         """Return the table to write for an empty list of rows, or None to leave the file as it is.
@@ -286,10 +287,11 @@ class WriteTable(TableFileNode):
             return len(frame), escaped, once(frame, lambda: reuse(save))
 
         async def work(msg: Message) -> Message:
-            name, began_s = self.file_name(ctx, msg), time.perf_counter()
+            began_s = time.perf_counter()
             ctx.status("blue", "ring", "writing")
             notes.clear()
             try:
+                name = self.file_name(ctx, msg)
                 await before_write(ctx, locate(name))
                 once = appends.once(msg, locate(name), self.file_style())
                 with numbered_by(input_jumps(ctx, msg)):

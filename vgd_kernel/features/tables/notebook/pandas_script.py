@@ -12,13 +12,13 @@ import re
 from collections import Counter
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
-from functools import cache
+from functools import cache, partial
 from graphlib import CycleError, TopologicalSorter
 from pathlib import PurePath
 from typing import Any
 
 from vgd_kernel.engine.execution import node_context
-from vgd_kernel.engine.planning.compile import NodePlan, compile_flow
+from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow
 from vgd_kernel.features.tables.nodes import _helpers
 from vgd_kernel.features.tables.nodes._frames import rows_code, to_frame
 from vgd_kernel.features.tables.nodes._step import TableStep
@@ -26,6 +26,7 @@ from vgd_kernel.features.tables.nodes._table import PandasCode, Table, WritesPan
 from vgd_kernel.features.tables.nodes.check_table import CheckTable
 from vgd_kernel.features.tables.nodes.dataframe import DataFrame
 from vgd_kernel.features.tables.nodes.join_tables import JoinTables
+from vgd_kernel.features.tables.nodes.read_table import ReadTable
 from vgd_kernel.features.tables.nodes.write_table import WriteTable
 from vgd_kernel.features.tables.notebook.script_format import names_in, preamble, wrapped
 from vgd_kernel.model import FlowDocument, Registry
@@ -36,6 +37,11 @@ from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.deep_copies import is_pandas
 from vgd_kernel.services.variables import Snapshots
 from vgd_kernel.toolkit.runtime.notebook_variables import VARIABLE_TYPE, Variables
+from vgd_kernel.toolkit.runtime.path_templates import (
+    VARIABLE,
+    expand_path,
+    variable_text,
+)
 from vgd_kernel.toolkit.values.typed_inputs import parse_json
 
 _PASSING = ("junction", "link in", "link out")
@@ -99,7 +105,7 @@ def pandas_script(
     plan = compile_flow(document, registry, {})  # the process's variables may be secrets
     if errors := [str(problem) for problem in plan.problems if problem.severity == "error"]:
         raise FlowError("\n".join(errors))
-    nodes = _one_per_output(plan.nodes)
+    nodes = _one_per_output({id: _with_path_variables(plan, id) for id in plan.nodes})
     senders: dict[str, list[str]] = {key: [] for key in nodes}
     for key, node in nodes.items():
         for target in _targets(node):
@@ -118,6 +124,21 @@ def pandas_script(
         elif output := script.add(nodes[key], [outputs[each] for each in senders[key]], nodes):
             outputs[key] = output
     return script.text(name)
+
+
+def _with_path_variables(plan: Plan, id: str) -> NodePlan:
+    """Return a node with the flow's parameters written into its path; dates stay placeholders."""
+    node = plan.nodes[id]
+    if not isinstance(node.config, ReadTable | WriteTable) or not VARIABLE.search(node.config.path):
+        return node
+    lookup = partial(plan.environment.get, node.entry)
+    try:
+        expand_path(node.config.path, lookup, 0)
+    except FlowError:
+        return node  # it is refused with the other fields that refer to variables
+    fields = {"path": VARIABLE.sub(lambda match: variable_text(match, lookup), node.config.path)}
+    config = node.config.model_copy(update=fields)
+    return replace(node, entry={**node.entry, **fields}, config=config)
 
 
 def _one_per_output(nodes: dict[str, NodePlan]) -> dict[str, NodePlan]:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -24,7 +25,9 @@ from vgd_kernel.features.tables.nodes._formats.script_reading import (
 )
 from vgd_kernel.features.tables.nodes._formats.sources import without_secrets
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, notation, strings, times
+from vgd_kernel.features.tables.nodes._script_paths import path_code
 from vgd_kernel.features.tables.nodes._table import PandasCode, is_code_name, literal
+from vgd_kernel.features.tables.nodes._table_files import name_to_read
 
 _LINE_LENGTH = 88
 _KINDS = {
@@ -36,12 +39,14 @@ _KINDS = {
 _LAYOUT = ("skiprows", "skipfooter", "header", "names")
 
 
-def pandas_code(location: str, options: Options, result: str) -> PandasCode:
+def pandas_code(template: str, options: Options, result: str) -> PandasCode:
     """Return code that reads files like the present ones as the node does, and raises for others.
 
     Raises:
         FieldError: They cannot be read, or no plain code reads them the same way.
     """
+    location = name_to_read(template, lambda name: None, time.time(), str)
+    is_dated = location != template
     if without_secrets(location) != location or "key" in options.storage:
         raise TableError("its URL requires a secret, which is never exported to code.")
     parts = read_parts(location, options)
@@ -49,17 +54,25 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
     imports: dict[str, None] = {}
     is_local = "://" not in location
     is_many = is_local and not Path(location).expanduser().is_file()
+    pattern = str(Path(template).expanduser()) if is_local else template
     if any(source.constants for source, _ in parts):
         raise TableError(
             'plain pandas cannot read all its sheets or partitions. Use to_python("flow").'
         )
+    if is_dated and not is_local and [source.origin for source, _ in parts] != [location]:
+        raise TableError('plain pandas cannot list the files of each day. Use to_python("flow").')
     if len(parts) == 1 and not options.file_column and not is_many:
-        lines = _lines(parts[0], literal(parts[0][0].origin), result, options, imports)
+        path = path_code(pattern) if is_dated else literal(parts[0][0].origin)
+        lines = _lines(parts[0], path, result, options, imports)
     else:
         paths = literal([source.origin for source, _ in parts])
         if is_many:
             imports["from glob import glob"] = None
-            paths = _listing(str(Path(location).expanduser()), parts)
+            if Path(location).expanduser().is_dir():
+                pattern = str(Path(pattern, f"*{Path(parts[0][0].origin).suffix}"))
+            paths = _listing(pattern, is_dated=is_dated)
+        elif is_dated:
+            paths = f"[{path_code(pattern)}]"
         lines = _loop(parts, paths, result, options, imports)
     code = PandasCode(
         lines,
@@ -71,11 +84,10 @@ def pandas_code(location: str, options: Options, result: str) -> PandasCode:
     return code
 
 
-def _listing(location: str, parts: list[Part]) -> str:
-    suffix = Path(parts[0][0].origin).suffix
-    pattern = str(Path(location, f"*{suffix}")) if Path(location).is_dir() else location
+def _listing(pattern: str, *, is_dated: bool) -> str:
+    code = path_code(pattern) if is_dated else literal(pattern)
     recursive = ", recursive=True" if "**" in pattern else ""
-    return f"in_order(glob({literal(pattern)}{recursive}))"
+    return f"in_order(glob({code}{recursive}))"
 
 
 def _loop(

@@ -254,8 +254,6 @@ def _not_found(location: str, path: Path, guard: Guard) -> TableError:
     folded = {name.casefold(): name for name in others if guard.allows_path(path.parent / name)}
     near = [folded[name] for name in get_close_matches(path.name.casefold(), folded, 3)]
     action = f"Did you mean {listed(near)}?" if near else f"Searched in {path.absolute().parent}."
-    if "{date}" in str(location):
-        action = 'Only "write table" expands {date}. Use a flow parameter or a pattern with *.'
     return TableError(f"File not found: {location}. {action}")
 
 

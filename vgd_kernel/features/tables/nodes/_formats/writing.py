@@ -64,6 +64,7 @@ from vgd_kernel.features.tables.nodes._formats.write_losses import (
 )
 from vgd_kernel.features.tables.nodes._helpers import arrow_columns, strings
 from vgd_kernel.features.tables.nodes._helpers.notation import numbers_beside_words
+from vgd_kernel.features.tables.nodes._script_paths import path_code, path_today
 from vgd_kernel.features.tables.nodes._table import PandasCode, Table, literal
 from vgd_kernel.system.files import locked_folder
 from vgd_kernel.system.sqlite import opened
@@ -348,7 +349,7 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
     if style.appends and style.format != "sqlite":
         raise TableError('plain pandas cannot append to a file safely. Use to_python("flow").')
     target = Path(name).expanduser()
-    path, sheet, imports = literal(str(target)), literal(style.sheet), []
+    path, sheet, imports = path_code(str(target)), literal(style.sheet), []
     arguments = "".join(f", {key}={literal(value)}" for key, value in style.arguments().items())
     if style.format == "sqlite":
         imports.append("from contextlib import closing")
@@ -359,7 +360,7 @@ def pandas_code(table: str, frame: pd.DataFrame | None, name: str, style: Style)
         ]
     elif style.format == "excel":
         try:
-            refuse_other_sheets(str(target), style.sheet)
+            refuse_other_sheets(path_today(str(target)), style.sheet)
         except ValueError as error:
             raise TableError(f'{error}. Use to_python("flow").') from None
         source = Table(table, frame)
