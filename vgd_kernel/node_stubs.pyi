@@ -363,14 +363,17 @@ class _SharedMethods:
     def evaluate(
         self, /, evaluation: str = "Questions", *, file: StrPath = "vectors.db", k: int = 5,
         model: NodeRef | str | bool | Mapping[str, Any] = "",
-        judge: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, wait_for_inputs: bool | None = None,
-        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        judge: NodeRef | str | bool | Mapping[str, Any] = "",
+        mode: Literal["retrieval", "table"] = "retrieval", expected: str = "",
+        answers: Sequence[str] | None = None,
+        result: Literal["summary", "classes", "confusion", "differences"] = "summary",
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
-        """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs."""
+        """Scores answers against expected values, and charts the scores."""
     def exec(
         self, /, command: str = "", *, append_property: str | Property = "", append: str = "",
         use_spawn: bool = False, timeout: float | str | timedelta | None = None,

@@ -40,6 +40,7 @@ FEATURE = Feature(
         "nodes._helpers.arrow_columns",
         "nodes._helpers.times",
         "nodes._page.plotly_script",
+        "nodes._step",
         "nodes.plot",
         "pdf",
         "stored_times",

@@ -1,13 +1,15 @@
-"""The evaluate node: scores retrieval and answers, and charts the scores across runs."""
+"""The evaluate node: scores a table of answers, or retrieval across runs."""
 
 from __future__ import annotations
 
+import asyncio
 import json
 import re
 from collections.abc import Mapping, Sequence
 from datetime import UTC, datetime
+from functools import partial
 from statistics import fmean
-from typing import Any
+from typing import Any, Literal, Self
 
 from pydantic import Field
 
@@ -18,14 +20,19 @@ from vgd_kernel.features.documents.model import Document, citation, documents_of
 from vgd_kernel.features.documents.nodes._library import Library
 from vgd_kernel.features.documents.nodes._questions import part_of, retrieved_question
 from vgd_kernel.features.documents.nodes._specs import COLOR, STORE_MODULES, file_field
+from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
+from vgd_kernel.features.tables.nodes._step import ColumnNames
 from vgd_kernel.features.tables.nodes.plot import MIME
 from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, config_field, text_field
 from vgd_kernel.model.errors import FlowError
-from vgd_kernel.model.form import Browse
+from vgd_kernel.model.fields import checked
+from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.toolkit.security.guard import Reach
 
 MAX_OPEN = 64
 """The limit of incomplete runs; a run with a failed question never completes."""
+
+DEFAULT_TITLE = "Questions"
 
 _OF_ONE_QUESTION = ("parts", "case", "question", "sources", "passages", "cited", "usage")
 
@@ -52,11 +59,21 @@ TITLES = {
 }
 """The scores, each from 0 to 1."""
 
+_TABLE = {"mode": ["table"]}
+_RETRIEVAL = {"mode": ["retrieval"]}
+
 
 class Evaluate(Node):
-    """Evaluates the retrieval and answers of upstream nodes, and charts the scores of all runs.
+    """Scores answers against expected values, and charts the scores.
 
-    Send a list or a table of cases through *retrieve*, perhaps *rerank* and *answer*, to this node:
+    **A table of answers**: choose the column with the expected values, and one answer column for
+    each prompt or model. Case and surrounding spaces are ignored. An empty answer is wrong, and a
+    row without an expected value is not scored. `msg.summary` has each column's accuracy and cost,
+    `msg.classes` its accuracy by class, `msg.confusion` the cells of its confusion matrix, and
+    `msg.differences` the rows with a wrong answer. *Result* selects the one for `payload`.
+
+    **Retrieval**: send a list or a table of cases through *retrieve*, perhaps *rerank* and
+    *answer*, to this node:
 
     `{"question": "When is service due?", "source": "pump.pdf, page 4", "answer": "2000 hours"}`
 
@@ -85,16 +102,28 @@ class Evaluate(Node):
         icon="chart",
         reaches="files",
         guarded=True,
-        reaches_if="file",
+        reaches_if="_history_file",
         displays=True,
         modules=STORE_MODULES,
         extra="vectors",
-        tags=("rag", "recall", "judge", "quality", "report", "metrics"),
+        tags=("rag", "recall", "judge", "quality", "report", "metrics", "accuracy", "confusion"),
+        positional=("evaluation",),
         browse={"file": Browse()},
+        form={
+            "mode": hint(labels={"retrieval": "Retrieval", "table": "A table of answers"}),
+            "evaluation": hint(),
+            "expected": hint(when=_TABLE),
+            "answers": hint(widget="texts", when=_TABLE),
+            "result": hint(when=_TABLE),
+            "file": hint(when=_RETRIEVAL),
+            "k": hint(when=_RETRIEVAL),
+            "model": hint("", "", when=_RETRIEVAL),
+            "judge": hint("", "", when=_RETRIEVAL),
+        },
     )
 
     evaluation: str = text_field(
-        "Questions", title="Evaluation", description="Title of the report."
+        DEFAULT_TITLE, title="Evaluation", description="Title of the report."
     )
     file: str = file_field()
     k: int = Field(default=5, ge=1, le=1000, title="Top passages (k)")
@@ -104,11 +133,51 @@ class Evaluate(Node):
     judge: str = config_field(
         "chat model", title="Judge", description="Compares answers with the expected ones."
     )
+    mode: Literal["retrieval", "table"] = Field(default="retrieval", title="Score")
+    expected: str = text_field(title="Expected column")
+    answers: ColumnNames = Field(default=[], title="Answer columns")
+    result: Literal["summary", "classes", "confusion", "differences"] = Field(
+        default="summary", title="Result"
+    )
+
+    @checked
+    def _check(self) -> Self:
+        if self.mode == "table" and not self.expected:
+            raise ValueError("expected: Choose the column with the expected values.")
+        if self.mode == "table" and not self.answers:
+            raise ValueError("answers: Choose one or more columns with the answers.")
+        return self
+
+    @property
+    def _history_file(self) -> str:
+        return self.file if self.mode == "retrieval" else ""
 
     def reach(self) -> Reach:
-        return Reach(read=[self.file] if self.file else [])
+        return Reach(read=[self._history_file] if self._history_file else [])
 
     def start(self, ctx: Context) -> Receive:
+        if self.mode == "table":
+            return ctx.parallel(partial(self._score_table, ctx), at_once=1)
+        return self._retrieval_handler(ctx)
+
+    async def _score_table(self, ctx: Context, msg: Message) -> Message:
+        def score() -> tuple[Message, list[str]]:
+            from vgd_kernel.features.documents.nodes import _table_scores  # imports pandas
+
+            table, usage = to_frame(table_payload(msg)), part_of(msg, "usage_by_column")
+            answers = list(dict.fromkeys(self.answers))
+            scores = _table_scores.score_table(table, self.expected, answers, usage)
+            title = "Accuracy by class" if self.evaluation == DEFAULT_TITLE else self.evaluation
+            figure = _table_scores.chart(title, scores)
+            results = {**scores, "payload": scores[self.result], "figure": figure}
+            return results, _table_scores.captions(scores["summary"])
+
+        results, captions = await asyncio.to_thread(score)
+        ctx.display({MIME: results["figure"], "text/plain": "\n".join(captions)})
+        ctx.status("green", "dot", " · ".join(captions))
+        return msg | results
+
+    def _retrieval_handler(self, ctx: Context) -> Receive:
         """Return the handler, which collects the rows of a sequence until it has all."""
         library = Library(ctx, file=self.file)
         model, judge = (model_client(ctx, id) if id else None for id in (self.model, self.judge))
@@ -164,6 +233,11 @@ async def grade(
     Raises:
         FlowError: The message has no case.
     """
+    if "question" not in msg:
+        raise FlowError(
+            "The message has no msg.question. Add a retrieve node before this one, or score a "
+            'table of answers: evaluate(expected="label", answers="answer").'
+        )
     question, case = retrieved_question(msg), part_of(msg, "case")
     sources, expected = alternatives(case.get("source")), alternatives(case.get("answer"))
     is_answered = isinstance(msg.get("payload"), str)
@@ -256,7 +330,8 @@ def report(name: str, runs: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
             "x": ticks,
             "y": [run.get(score) for run in runs],
             "customdata": [[run["questions"], run["time"]] for run in runs],
-            "texttemplate": "%{y:.0%}",
+            # Plotly would label a missing score as 0%
+            "texttemplate": ["%{y:.0%}" if score in run else "" for run in runs],
             "textposition": "outside",
             "constraintext": "none",
             "hovertemplate": "%{y:.1%} over %{customdata[0]} questions<br>%{customdata[1]}",
