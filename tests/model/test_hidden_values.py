@@ -15,7 +15,7 @@ from nbformat.v4 import new_code_cell, new_notebook
 from plain_values import PLAIN, typed_everywhere
 from vgd_server.viewers import HiddenFileError, Mask
 
-from vgd_kernel.features.hub.extension import code_in, steps_of
+from vgd_kernel.features.hub.extension.definitions import code_in, steps_of
 from vgd_kernel.toolkit.security.hidden_values import likely_secrets, map_values, masked_value
 
 pytestmark = pytest.mark.exhaustive

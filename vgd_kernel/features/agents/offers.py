@@ -6,8 +6,6 @@ and comes back to the offer by a *link out* node in return mode, also after a re
 
 from __future__ import annotations
 
-import re
-import unicodedata
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, Protocol, runtime_checkable
@@ -100,18 +98,3 @@ class Offers(Protocol):
         Raises:
             FlowError: The port cannot be listened on, or another offer has the address.
         """
-
-
-def address_of(name: str) -> str:
-    """Return the URL slug for an offer's name; empty if it has no letters or digits.
-
-    >>> address_of("Order desk (Zürich)")
-    'order-desk-zurich'
-    """
-    plain = "".join(c for c in unicodedata.normalize("NFKD", name) if not unicodedata.combining(c))
-    return re.sub(r"[^a-z0-9]+", "-", plain.casefold()).strip("-")[:64]
-
-
-def address_of_entry(entry: Mapping[str, Any]) -> str:
-    """Return the address of an offer node: by its name, else by its id."""
-    return address_of(str(entry.get("name") or "")) or address_of(str(entry["id"]))

@@ -44,7 +44,7 @@ each heartbeat, and `condition` turns them into the status that every interface 
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("agents", "ai", "audit", "edge", "environments", "serving"),
+    requires=("audit", "edge", "environments", "serving"),
     exports=(
         "control.catalog",
         "control.worker_discovery",
@@ -68,6 +68,7 @@ FEATURE = Feature(
         "replicas",
         "rollouts.model",
         "rollouts.waves",
+        "routes.pages",
         "service",
         "store.deployments",
         "store.state",

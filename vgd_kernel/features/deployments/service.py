@@ -63,7 +63,6 @@ from vgd_kernel.features.deployments.rollouts.wave_rollout import has_group
 from vgd_kernel.features.deployments.sandboxes import DeploymentSandboxes
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.vitals import Vitals
-from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.features.environments.cache import Cache
 from vgd_kernel.features.environments.settings import EnvironmentSettings
 from vgd_kernel.model.catalog.labels import node_label
@@ -81,6 +80,7 @@ from vgd_kernel.services.confinement.grants import Grants, SandboxChoice
 from vgd_kernel.services.contexts.config import ContextSettings
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
+from vgd_kernel.services.outboxes import Waiting
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.tasks import TaskSet
 from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS, Placement

@@ -14,8 +14,8 @@ import psutil  # type: ignore[import-untyped]  # it has no types
 from vgd_kernel.features.deployments.condition import faults_of
 from vgd_kernel.features.deployments.lease import lease_s
 from vgd_kernel.features.deployments.link import Link
-from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.outboxes import Waiting
 from vgd_kernel.toolkit.telemetry.faults import Fault
 
 BEAT_S = 1.0

@@ -11,11 +11,11 @@ from typing import NoReturn
 
 import msgspec
 
-from vgd_kernel.features.edge.model import Waiting
-from vgd_kernel.features.edge.outbox import Outbox, held_up
+from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.services.message_serialization import PORTABLE, Packer, Unpacker, join
+from vgd_kernel.services.outboxes import Waiting, held_up
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple, Protocol
+from typing import Protocol
 
 from vgd_kernel.model.message import Message
 
@@ -20,14 +20,6 @@ class Stored:
     number: int
     time_s: float
     data: bytes
-
-
-class Waiting(NamedTuple):
-    """The messages that a run's outbox cannot deliver; ``problem`` is empty if it is closed."""
-
-    run: str
-    messages: int
-    problem: str
 
 
 class Queue(Protocol):

@@ -1,4 +1,4 @@
-"""The outbox's durable queue (a `DurableLog`), and reports of messages that wait in outboxes.
+"""The outbox's durable queue (a `DurableLog`).
 
 The queue ``NAME`` is the folder ``NAME.log``. Release 0.2.0 used an SQLite file ``NAME``, whose
 items are migrated when the queue is opened. The queue never reads the clock, so a clock jump
@@ -10,21 +10,19 @@ from __future__ import annotations
 import hashlib
 import json
 import logging
-import socket
 import sqlite3
 import struct
 import threading
 from collections.abc import Collection, Iterator, Sequence
 from contextlib import closing, contextmanager, suppress
 from pathlib import Path
-from weakref import WeakValueDictionary
 
-from vgd_kernel.features.edge.model import Stored, Waiting
+from vgd_kernel.features.edge.model import Stored
 from vgd_kernel.model.errors import PlatformError
+from vgd_kernel.services.outboxes import open_outboxes
 from vgd_kernel.system.durable_log import HEADER_BYTES, DurableLog, LogInUseError, Record
-from vgd_kernel.system.files import read_json_object, write_private
+from vgd_kernel.system.files import write_private
 from vgd_kernel.system.sqlite import connect, lock
-from vgd_kernel.toolkit.security.redaction import redact
 
 READ_BYTES = 4 << 20
 """Approximate maximum size of one read."""
@@ -32,7 +30,6 @@ READ_BYTES = 4 << 20
 _TIME = struct.Struct("<d")
 _OVERHEAD_BYTES = HEADER_BYTES + _TIME.size
 
-_open: WeakValueDictionary[int, Outbox] = WeakValueDictionary()
 
 logger = logging.getLogger(__name__)
 
@@ -65,7 +62,7 @@ class Outbox:
             except BaseException:
                 self._log.close()
                 raise
-        _open[id(self)] = self
+        open_outboxes[id(self)] = self
 
     @contextmanager
     def _using_disk(self) -> Iterator[None]:
@@ -135,34 +132,12 @@ class Outbox:
             return before - self.count
 
     def close(self) -> None:
-        _open.pop(id(self), None)
+        open_outboxes.pop(id(self), None)
         with self._lock, closing(self._log), suppress(OSError):
             if self._note and (count := self._log.last - self._log.released):
                 self._note.parent.mkdir(parents=True, exist_ok=True)
                 note = {"folder": str(self.folder), "run": self.run, "count": count}
                 write_private(self._note, json.dumps(note).encode(), sync=False)
-
-
-def _open_outboxes() -> list[Outbox]:
-    return [outbox for ref in _open.valuerefs() if (outbox := ref()) is not None]
-
-
-def waiting_messages(runs: Collection[str] | None = None) -> int:
-    """Return the number of items in the open outboxes of this process, or of some of its runs."""
-    return sum(each.count for each in _open_outboxes() if runs is None or each.run in runs)
-
-
-def held_up(notes: Path) -> dict[str, Waiting]:
-    """Return this process's stalled outboxes and this disk's closed ones, by ``HOST:FOLDER``."""
-    boxes = {
-        note["folder"]: Waiting(note["run"], note["count"], "")
-        for note in map(read_json_object, notes.glob("[0-9a-f]*"))
-        if note and Path(note["folder"]).exists()
-    }
-    for each in _open_outboxes():
-        if each.problem and each.count:
-            boxes[str(each.folder)] = Waiting(each.run, each.count, redact(each.problem)[:500])
-    return {f"{socket.gethostname()}:{folder}": box for folder, box in boxes.items()}
 
 
 def _append(log: DurableLog, items: Sequence[tuple[float, bytes]]) -> None:

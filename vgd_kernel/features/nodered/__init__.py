@@ -16,7 +16,4 @@ stays in the main process. HTTP and WebSocket nodes of all processes share the m
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(
-    requires=("community", "tables"),
-    exports=("admin.debug", "admin.encoding", "admin.inject", "runtime.entries"),
-)
+FEATURE = Feature(requires=("community", "tables"))

@@ -19,14 +19,11 @@ from typing import Any
 
 from vgd_kernel.engine import DeployKind, Run, RunOptions, start
 from vgd_kernel.engine.state.contexts import GLOBAL, Contexts
-from vgd_kernel.features.nodered.admin.debug import switch_node
-from vgd_kernel.features.nodered.admin.encoding import encode as encode_value
-from vgd_kernel.features.nodered.admin.inject import press_node
-from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.message import UNDEFINED, Message, clone
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.nodes.common.debug import TOGGLE
+from vgd_kernel.services.editor_actions import accepted, press_node, switch_node
 from vgd_kernel.services.network import network_services
 from vgd_kernel.services.network.config import NetworkSettings
 from vgd_kernel.settings import whole_environment
@@ -34,6 +31,7 @@ from vgd_kernel.testing.engines import engines
 from vgd_kernel.testing.nodered.actions import GAP_S, NETWORK_ACTIONS
 from vgd_kernel.testing.nodered.case import Case, refuses
 from vgd_kernel.testing.nodered.fixtures import Fixtures, free_ports
+from vgd_kernel.toolkit.js.debug_encoding import encode as encode_value
 from vgd_kernel.toolkit.js.kinds import BigInt, ErrorValue, Lent, ObjectValue
 from vgd_kernel.toolkit.js.values import in_order, number_text, to_iso, to_text, type_name
 from vgd_kernel.toolkit.net.http import HttpServer

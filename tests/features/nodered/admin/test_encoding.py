@@ -6,8 +6,8 @@ import math
 
 import pytest
 
-from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.debug_encoding import encode
 from vgd_kernel.toolkit.js.kinds import ErrorValue
 
 

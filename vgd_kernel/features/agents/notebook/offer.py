@@ -7,9 +7,9 @@ from collections.abc import Callable
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import origin_of
+from vgd_kernel.toolkit.net.offer_address import address_of_entry
 from vgd_kernel.toolkit.python.libraries import import_failure
 
 if TYPE_CHECKING:

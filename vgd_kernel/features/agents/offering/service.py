@@ -21,13 +21,14 @@ from vgd_kernel.features.agents.offering.calls import (
     Offering,
 )
 from vgd_kernel.features.agents.offering.catalogue import Catalogue
-from vgd_kernel.features.agents.offers import OfferSettings, address_of_entry
+from vgd_kernel.features.agents.offers import OfferSettings
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.http import TooLargeError, read_all
 from vgd_kernel.system.json_schema import import_jsonschema
 from vgd_kernel.toolkit.llm.tools import TRUNCATED
 from vgd_kernel.toolkit.net.http import AsgiApp, HttpServer
+from vgd_kernel.toolkit.net.offer_address import address_of_entry
 
 MAX_REQUEST_BYTES = 4 * 1024 * 1024
 """The limit of MCP's SDKs."""

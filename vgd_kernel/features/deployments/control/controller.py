@@ -79,9 +79,9 @@ from vgd_kernel.toolkit.telemetry.faults import Fault
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.features.edge.model import Waiting
     from vgd_kernel.features.edge.tables.relay import TableRelay
     from vgd_kernel.features.serving.registry import Registry
+    from vgd_kernel.services.outboxes import Waiting
 
 
 RETRY_S = 2.0

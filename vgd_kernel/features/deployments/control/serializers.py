@@ -14,8 +14,8 @@ from vgd_kernel.features.deployments.partition_map import MAIN
 from vgd_kernel.features.deployments.planner import NAMED_WORKERS
 from vgd_kernel.features.deployments.replicas import Copy, Phase, ReplicaSet, partition_of
 from vgd_kernel.features.deployments.vitals import Vitals
-from vgd_kernel.features.edge.model import Waiting
 from vgd_kernel.services.cluster.card import WorkerCard
+from vgd_kernel.services.outboxes import Waiting
 from vgd_kernel.toolkit.python.environment import BUILDING
 from vgd_kernel.toolkit.telemetry.faults import Fault
 

@@ -8,13 +8,13 @@ from itertools import takewhile
 from typing import Any
 
 from vgd_kernel.engine.planning.environment import Environment
-from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import canonical_type, has_type
 from vgd_kernel.services.network.route_matching import Claim
 from vgd_kernel.toolkit.distribution.placement import Placement
+from vgd_kernel.toolkit.net.offer_address import address_of_entry
 
 _QUESTIONS = ("agent", "ask a person", "langgraph")
 _DASHBOARDS = {"ui-base": "dashboard", "ui_tab": "ui", "worldmap": "worldmap"}

@@ -17,16 +17,13 @@ from typing import TYPE_CHECKING, Any, Self
 from vgd_kernel.cli.options import read_labels
 from vgd_kernel.cli.progress import Progress
 from vgd_kernel.feature import extended
-from vgd_kernel.features.agents.notebook.offer import Offer
-from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.features.deployments.cli.formatting import follow, url_lines
 from vgd_kernel.features.deployments.notebook.displays import History, Promotion, draw, part_name
 from vgd_kernel.features.deployments.planner import WORKERS_START
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model import FlowDocument, Message
-from vgd_kernel.model.errors import FlowError, ServerError, UnknownNodeError
-from vgd_kernel.model.registry import has_type
+from vgd_kernel.model.errors import FlowError, ServerError
 from vgd_kernel.notebook.base_run import BaseRun
 from vgd_kernel.notebook.cards import card
 from vgd_kernel.notebook.messages import ShownMessages, payload_frame
@@ -43,7 +40,6 @@ if TYPE_CHECKING:
     import plotly.graph_objects as go
 
     from vgd_kernel.assembled import ExtendedRun
-    from vgd_kernel.features.ai.notebook.chat import Chat
     from vgd_kernel.services.client import Client
 else:
     ExtendedRun = extended(BaseRun, "notebook.run_methods")
@@ -165,41 +161,11 @@ class BaseDeployment(ExtendedRun):
         """
         if msg is not None and not isinstance(msg, dict):
             msg = {"payload": msg}
-        self._server().send(self.name, _deployed_id(node), dict(msg or {}), device=device)
+        self._server().send(self.name, deployed_id(node), dict(msg or {}), device=device)
 
     def ask(self, node: str | NodeId, question: str, /, **args: Any) -> Any:
         """Query a node and return its response. The node's help lists the available queries."""
-        return self._server().ask(self.name, _deployed_id(node), question, args)
-
-    def offer(self, name: str | None = None) -> Offer:
-        """Return the published tools at the server's URL, optionally by name; see `Flow.offer`.
-
-        Raises:
-            UnknownNodeError: The deployed flow has no matching node, or more than one.
-        """
-        offers = [entry for entry in self._deployed_flow() if has_type(entry, "offer")]
-        named = [e for e in offers if name in (None, e["id"], e.get("name"), address_of_entry(e))]
-        if len(named) != 1:
-            names = ", ".join(repr(address_of_entry(entry)) for entry in offers) or "none"
-            raise UnknownNodeError(
-                f"Specify which endpoint to call. This deployment has: {names}. To add one, call "
-                "flow.offer() and deploy again."
-            )
-        self._require_node(named[0]["id"])
-        base = f"{self._server().url}vgd/api/offers/{self.name}"
-        return Offer(named[0]["id"], address_of_entry(named[0]), self.ask, lambda: base)
-
-    def chat(self, node: str | NodeId | None = None, *, height: int = 480) -> Chat:
-        """Return a chat with the *chat in* node, optionally by name; see `Flow.chat`.
-
-        Raises:
-            UnknownNodeError: The deployed flow has no matching node, or more than one.
-        """
-        from vgd_kernel.features.ai.notebook.chat import Chat
-        from vgd_kernel.features.ai.notebook.chat_wiring import chat_in_of
-
-        id = chat_in_of(self._deployed_flow(), _deployed_id(node) if node else None)
-        return Chat(lambda question, args: self.ask(id, question, **args), height=height)
+        return self._server().ask(self.name, deployed_id(node), question, args)
 
     def _deployed_flow(self) -> FlowDocument:
         return FlowDocument(self._server().revision(self.name, self.status()["revision"])["flow"])
@@ -242,7 +208,7 @@ class BaseDeployment(ExtendedRun):
         """Fetch the messages, and warn the public method's caller about truncated values."""
         deadline = time.monotonic() + timeout_s
         arrived, cuts, after = ShownMessages(), list[str](), 0
-        node, is_checked = _deployed_id(node) if node else None, False
+        node, is_checked = deployed_id(node) if node else None, False
         while True:
             left = max(0.0, deadline - time.monotonic()) if is_checked else 0.0
             answer = self._server().messages(
@@ -486,7 +452,7 @@ def _table(value: Mapping[str, Any], on_cut: Callable[[int, int], None]) -> Any:
     return pd.DataFrame(value["data"], columns=value["columns"])
 
 
-def _deployed_id(node: str | NodeId) -> str:
+def deployed_id(node: str | NodeId) -> str:
     """Return the ID that a node has in a deployment, which differs if it was drawn or renamed."""
     program, id = getattr(getattr(node, "flow", None), "_program", None), id_or_name(node)
     return id if program is None else str(program.fresh_ids().get(id, id))

@@ -39,11 +39,11 @@ from vgd_kernel.features.deployments.worker.monitoring import (
 )
 from vgd_kernel.features.deployments.worker.order import Order
 from vgd_kernel.features.deployments.worker_requirements import installed_modules
-from vgd_kernel.features.edge.outbox import waiting_messages
 from vgd_kernel.model.errors import FlowInvalidError, NodeConfigError, VgdError
 from vgd_kernel.services.cluster.card import WorkerCard
 from vgd_kernel.services.dead_letters import dead_letter
 from vgd_kernel.services.network.tunnel import serve_tunnel
+from vgd_kernel.services.outboxes import waiting_messages
 from vgd_kernel.system.clock import boot_clock
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 

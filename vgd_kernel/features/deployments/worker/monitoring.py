@@ -10,7 +10,7 @@ from collections.abc import Callable
 
 from vgd_kernel.features.deployments.replicas import copy_labels
 from vgd_kernel.features.deployments.worker.host import FlowHost
-from vgd_kernel.features.edge.outbox import waiting_messages
+from vgd_kernel.services.outboxes import waiting_messages
 from vgd_kernel.services.telemetry.readings import Json, process_samples, read_process, run_samples
 from vgd_kernel.services.telemetry.snapshot import Sample
 

@@ -10,7 +10,7 @@ from typing import Any
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.hub.extension import code_in, steps_of
+from vgd_kernel.features.hub.extension.definitions import code_in, steps_of
 from vgd_kernel.features.jobs.approvals import text_of
 from vgd_kernel.features.jobs.service import Schedule
 

@@ -16,7 +16,7 @@ from vgd_server.viewers import Mask, mask_of
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
-from vgd_kernel.features.hub.extension import code_in
+from vgd_kernel.features.hub.extension.definitions import code_in
 from vgd_kernel.features.hub.routes.item_code import Part, parts_of
 from vgd_kernel.features.jobs.extension import saving
 from vgd_kernel.features.jobs.notebook_secrets import reference

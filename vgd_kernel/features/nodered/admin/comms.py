@@ -13,11 +13,11 @@ from collections.abc import Mapping
 from typing import Any
 
 from vgd_kernel.features.nodered.admin.access import Access, UnauthorizedError
-from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.runtime import Runtime
 from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.json_text import read_json, write_json
+from vgd_kernel.toolkit.js.debug_encoding import encode
 from vgd_kernel.toolkit.net.http import MessageSocket
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 

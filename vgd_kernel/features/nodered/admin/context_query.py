@@ -7,10 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 from vgd_kernel.engine import Run
-from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.model.context import ContextStore
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import UNDEFINED
+from vgd_kernel.toolkit.js.debug_encoding import encode
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,10 @@ from typing import Any
 from pydantic import BaseModel, ConfigDict
 
 from vgd_kernel.features.nodered.runtime import Runtime
-from vgd_kernel.features.nodered.runtime.entries import accepted
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import entry_name
+from vgd_kernel.services.editor_actions import accepted
 from vgd_kernel.services.secrets.intake import marked
 from vgd_kernel.toolkit.security.secret_stripping import secrets_of
 

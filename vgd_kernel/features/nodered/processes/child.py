@@ -11,7 +11,6 @@ from contextlib import suppress
 from typing import Any, Protocol
 
 from vgd_kernel.engine.planning.differences import DeployKind
-from vgd_kernel.features.nodered.admin.encoding import Encoded
 from vgd_kernel.features.nodered.processes.http_proxy import ChildRoutes
 from vgd_kernel.features.nodered.processes.link import Link, LinkError
 from vgd_kernel.features.nodered.processes.values import Value
@@ -21,6 +20,7 @@ from vgd_kernel.model.message import UNDEFINED
 from vgd_kernel.services.network.http_server import FlowHttpServer
 from vgd_kernel.system.process import Restarts, describe_exit, kill_group, start
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.js.debug_encoding import Encoded
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 
 logger = logging.getLogger(__name__)

@@ -15,7 +15,6 @@ from vgd_kernel.engine import Run, RunOptions, start
 from vgd_kernel.engine.lifecycle.gc_control import collector
 from vgd_kernel.engine.planning.differences import DeployKind
 from vgd_kernel.features.nodered.admin.context_query import ContextQuery
-from vgd_kernel.features.nodered.admin.encoding import encode
 from vgd_kernel.features.nodered.processes.http_proxy import ChildServer
 from vgd_kernel.features.nodered.processes.link import Link
 from vgd_kernel.features.nodered.processes.values import Changes, Value, park
@@ -25,6 +24,7 @@ from vgd_kernel.model.registry import Registry
 from vgd_kernel.services.contexts.persistence import IDLE_SHARE
 from vgd_kernel.services.telemetry.metrics import LATENCY_BOUNDS_S
 from vgd_kernel.services.telemetry.readings import read_process
+from vgd_kernel.toolkit.js.debug_encoding import encode
 from vgd_kernel.toolkit.net.http import HttpServer
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
 

@@ -2,17 +2,12 @@
 
 from __future__ import annotations
 
-import logging
 from typing import Any
 
 import msgspec
 
-from vgd_kernel.model.errors import FlowSyntaxError
-from vgd_kernel.model.flow import Entry, check_entries
 from vgd_kernel.services.json_text import read_json
 from vgd_kernel.toolkit.python.garbage import without_collector
-
-logger = logging.getLogger(__name__)
 
 MAX_SHARED_BYTES = 400
 """A larger list or object rarely occurs twice, so it is not shared."""
@@ -32,27 +27,6 @@ def read_entries(text: bytes, what: str) -> Any:
             return [share(msgspec.json.decode(item)) for item in _split_array(text)]
     except (msgspec.MsgspecError, RecursionError, UnicodeDecodeError):
         return read_json(text, what)  # not an array, lone surrogates, or huge numbers
-
-
-def accepted(entries: Any) -> list[Entry]:
-    """Validate entries. Of several with the same ID, the last one is used, as in Node-RED.
-
-    Raises:
-        FlowSyntaxError: See `check_entries`.
-    """
-    try:
-        return check_entries(entries)
-    except FlowSyntaxError:
-        if not isinstance(entries, list) or not all(isinstance(entry, dict) for entry in entries):
-            raise
-        last = {str(entry.get("id")): entry for entry in entries}
-        if len(last) == len(entries):
-            raise
-        checked = check_entries(list(last.values()))
-    logger.warning(
-        "Skipped entries whose ID is reused by a later entry: %d", len(entries) - len(last)
-    )
-    return checked
 
 
 class SharedValues:

@@ -19,7 +19,7 @@ from vgd_kernel.engine.lifecycle.gc_control import collector
 from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.features.community.credential_updates import CredentialsFile
 from vgd_kernel.features.nodered.runtime.credential_store import Vault
-from vgd_kernel.features.nodered.runtime.entries import accepted, read_entries
+from vgd_kernel.features.nodered.runtime.entries import read_entries
 from vgd_kernel.features.nodered.runtime.errors import RefusedError
 from vgd_kernel.features.nodered.runtime.events import RuntimeEvents
 from vgd_kernel.features.nodered.runtime.files import RuntimeFiles
@@ -27,6 +27,7 @@ from vgd_kernel.features.nodered.runtime.typed_secrets import as_credentials, ru
 from vgd_kernel.model.errors import FlowInvalidError, FlowSyntaxError, VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import Registry
+from vgd_kernel.services.editor_actions import accepted
 from vgd_kernel.services.json_text import write_json
 from vgd_kernel.services.secrets.credentials import CredentialSet
 from vgd_kernel.services.secrets.intake import marked

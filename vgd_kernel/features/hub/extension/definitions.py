@@ -1,4 +1,4 @@
-"""Jupyter server hook that collects the secrets to hide from users who may only view.
+"""Collects the secrets to hide from users who may only view.
 
 It supplies the secret store's values, and the flows and code of deployments, jobs and runs.
 """
@@ -12,12 +12,10 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from vgd_server.hooks import ExtensionHooks
 from vgd_server.viewers import StoredSecret
 
 from vgd_kernel.app import Platform
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.hub.releases import releases
 from vgd_kernel.features.jobs.approvals import text_of, used_files
 from vgd_kernel.features.jobs.run_history.stored import INDEX
 from vgd_kernel.features.jobs.store.jobs import JobTable
@@ -30,7 +28,7 @@ from vgd_kernel.services.secrets.secret_store import flow_in
 _CELL = ("cell_type", "source")
 
 
-def _definitions(
+def definitions(
     platform: Platform, names: list[str]
 ) -> Iterator[tuple[Hashable, Callable[[], Any]]]:
     """Yield all secrets, deployments and jobs, and the code of named and listed runs."""
@@ -104,6 +102,3 @@ def code_in(file: Path) -> list[Any]:
         is_history = file.name == INDEX and HISTORY in file.parts
         return list(json.loads(content)["flow"]) if is_history else flow_in(content, file)
     return []
-
-
-HOOKS = ExtensionHooks(definitions=_definitions, releases=releases)

@@ -20,7 +20,6 @@ from vgd_server.forwarding import API, ElsewhereError, Forwarder, identity_heade
 from yarl import URL
 
 from vgd_kernel.app import Platform
-from vgd_kernel.features.agents.offers import address_of_entry
 from vgd_kernel.features.deployments.errors import UnknownDeploymentError
 from vgd_kernel.features.deployments.routes.pages import PageBody, below_root, deployed_upstream
 from vgd_kernel.features.deployments.service import Deployments
@@ -30,6 +29,7 @@ from vgd_kernel.model.errors import (
     VgdError,
 )
 from vgd_kernel.model.registry import has_type
+from vgd_kernel.toolkit.net.offer_address import address_of_entry
 
 if TYPE_CHECKING:
     import aiohttp
