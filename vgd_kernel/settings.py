@@ -275,6 +275,11 @@ def secrets_folder(settings: Settings) -> Path:
     return user_state_folder() / "secrets"
 
 
+def edge_folder(settings: Settings) -> Path:
+    """Return the folder of this process's outboxes and caches that name no file."""
+    return state_folder(settings, Path.cwd()) / "edge"
+
+
 def tables_file(settings: Settings) -> Path:
     """Return the file of the table nodes: the same for all of the user's workers and kernels."""
     return secrets_folder(settings).parent / "tables.sqlite"

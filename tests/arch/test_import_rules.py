@@ -5,7 +5,11 @@ from import_rules import misspelled_parts, problems
 
 from vgd_kernel.feature import Feature
 
-DECLARED = {"low": Feature(exports=("model",)), "high": Feature(requires=("low",))}
+DECLARED = {
+    "low": Feature(exports=("model",)),
+    "high": Feature(requires=("low",)),
+    "jobs": Feature(requires=("low",)),
+}
 
 
 def check(*imports):
@@ -27,6 +31,8 @@ def test_a_feature_imports_the_core_and_what_a_required_feature_exports():
     [
         (["services.x > features.low.model"], "the core imports no feature"),
         (["vgd_server.app > features.low.model"], "the core imports no feature"),
+        (["testing.nodered.player > features.low.model"], "the core imports no feature"),
+        (["features.jobs.a > features.low.model"], "the product imports no optional feature"),
         (["features.low.server > vgd_server.base"], "what needs Tornado"),
         (["features.low.cli > features.low.extension"], "what needs Tornado"),
         (["features.low.routes > vgd_server.app"], "does not offer that"),

@@ -16,6 +16,9 @@ from vgd_kernel.feature import PACKAGE, features
 
 ROOT = Path(__file__).parents[2]
 
+PRODUCT = ("audit", "deployments", "environments", "jobs", "tables")
+"""The features that form the product with the core. All others are optional."""
+
 WEB = ("extension", "routes", "web_service")
 """The modules and packages of a feature that may need Tornado and Jupyter Server."""
 
@@ -56,9 +59,6 @@ def feature_of(module):
 def broken_rule(importer, imported, declared):
     """Return why a module must not import another, None if it may."""
     (own, part), (other, path) = feature_of(importer), feature_of(imported)
-    if is_within(importer, "vgd_kernel.testing.nodered") and other == "nodered":
-        is_exported = is_within(path, *declared[other].exports)  # it replays Node-RED's cases
-        return None if is_exported else f'"{other}" does not export "{path}"'
     if not own:
         if other:
             return "the core imports no feature"
@@ -69,6 +69,8 @@ def broken_rule(importer, imported, declared):
     elif is_within(imported, *ASSEMBLED) and not is_within(part, *SURFACES):
         return f"only a feature's {', '.join(SURFACES)} may import that"
     elif other and other != own:
+        if own in PRODUCT and other not in PRODUCT:
+            return "the product imports no optional feature"
         if other not in declared[own].requires:
             return f'"{own}" does not require "{other}"'
         if not is_within(path, *declared[other].exports):

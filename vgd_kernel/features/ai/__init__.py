@@ -26,6 +26,7 @@ LangGraph picks the next step, and the steps remain ordinary nodes of the run.
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
+    requires=("deployments",),
     exports=(
         "attachments",
         "chat_models",
@@ -36,5 +37,5 @@ FEATURE = Feature(
         "notebook.chat",
         "notebook.chat_wiring",
         "step_totals",
-    )
+    ),
 )

@@ -44,9 +44,10 @@ each heartbeat, and `condition` turns them into the status that every interface 
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("audit", "edge", "environments", "serving"),
+    requires=("audit", "environments"),
     exports=(
         "control.catalog",
+        "control.controller",
         "control.worker_discovery",
         "control.embedded",
         "control.placement_state",
@@ -74,6 +75,7 @@ FEATURE = Feature(
         "store.state",
         "table_chunks",
         "uplink.heartbeat_intervals",
+        "vitals",
         "worker.data_directory",
         "worker.endpoint",
         "worker.host",

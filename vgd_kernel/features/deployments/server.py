@@ -15,20 +15,15 @@ from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.mesh.startup import is_wanted
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable
-from vgd_kernel.features.edge.tables.relay import TableRelay
-from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.confinement.access import Access
 from vgd_kernel.services.network.port_holders import PortHolders
 from vgd_kernel.settings import (
     Settings,
     identity_folder,
-    models_folder,
     ports_folder,
     security_folder,
-    tables_file,
     whole_environment,
 )
 from vgd_kernel.toolkit.net.loopback import is_loopback
@@ -89,8 +84,6 @@ def setup(platform: Platform) -> Hooks:
     controller.trust = trust
     if isinstance(deployments.cluster, DaskCluster):
         deployments.cluster.uplinks = controller.uplinks
-    controller.models = Registry(models_folder(settings))
-    controller.tables = TableRelay(TableFile(tables_file(settings)))
     controller.leading.cluster_id = cluster_id
 
     # the spaces of a hub share one machine's ports, unless each is a pod

@@ -749,7 +749,9 @@ class Deployments:
         spec = self._catalog.get(name)
         controller, http = self.controller, self.gateway.describe(name)
         waiting = controller.backlogs.faults(name)
-        faults = [*http.faults, *waiting, *controller.table_faults(spec)]
+        faults = [*http.faults, *waiting]
+        for source in controller.fault_sources:
+            faults += source(spec)
         vitals = controller.vitals if with_details else None
         described = describe_deployment(spec, controller.machine, vitals, faults)
         described |= {"urls": http.urls, "url_notes": http.notes}

@@ -9,18 +9,10 @@ Workers merge tables with each other over the mesh, column by column, without a 
   merging a row, and `tables.sync` exchanges changes between workers. `tables.relay` does that
   through the server for devices that dial out.
 - `model` and `table_model`: the service protocols that the nodes use.
+- `server` and `worker_part`: start the relay and the sync when the first table appears.
 - `nodes`: *outbox*, *cache* and *table*.
 """
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(
-    exports=(
-        "model",
-        "outbox",
-        "table_model",
-        "tables.relay",
-        "tables.sync",
-        "tables.table_file",
-    )
-)
+FEATURE = Feature(requires=("deployments",), exports=("model", "outbox"))

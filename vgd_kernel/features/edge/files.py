@@ -15,7 +15,7 @@ from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.model.errors import MessageError
 from vgd_kernel.model.message import Message
 from vgd_kernel.services.message_serialization import PORTABLE, Packer, Unpacker, join
-from vgd_kernel.services.outboxes import Waiting, held_up
+from vgd_kernel.services.outboxes import NOTES
 from vgd_kernel.system.sqlite import Database
 from vgd_kernel.toolkit.distribution.placement import MAX_REPLICAS
 
@@ -108,10 +108,7 @@ class LocalFiles:
 
     def __init__(self, folder: Path) -> None:
         """``folder`` holds the files that have no explicit path."""
-        self._folder, self._notes = folder, folder / "waiting"
-
-    def held_up(self) -> dict[str, Waiting]:
-        return held_up(self._notes)
+        self._folder, self._notes = folder, folder / NOTES
 
     def open_queue(self, run: str, node: str, path: str = "") -> Outbox:
         """Open a queue, and move in the messages of replicas that were removed."""

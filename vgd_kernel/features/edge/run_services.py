@@ -3,14 +3,13 @@
 from __future__ import annotations
 
 from functools import partial
-from pathlib import Path
 
 from vgd_kernel.features.edge.model import EdgeFiles
 from vgd_kernel.features.edge.table_model import EdgeTables
 from vgd_kernel.services.lazy_proxy import LazyProxy
 from vgd_kernel.settings import (
     Settings,
-    state_folder,
+    edge_folder,
     tables_file,
 )
 
@@ -25,7 +24,7 @@ def services(settings: Settings) -> dict[type, object]:
 def _edge_files(settings: Settings) -> EdgeFiles:
     from vgd_kernel.features.edge.files import LocalFiles
 
-    return LocalFiles(state_folder(settings, Path.cwd()) / "edge")
+    return LocalFiles(edge_folder(settings))
 
 
 def _edge_tables(settings: Settings) -> EdgeTables:

@@ -19,7 +19,6 @@ worker alike.
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("documents", "tables"),
-    exports=("registry", "shipping"),
+    requires=("deployments", "documents", "tables"),
     public=("notebook:ModelRegistry",),
 )

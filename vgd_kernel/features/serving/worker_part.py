@@ -2,8 +2,11 @@
 
 from typing import Any
 
-from vgd_kernel.features.serving.model import Predictions
-
 
 def attach(endpoint: Any, host: Any, options: Any) -> None:
-    endpoint.operations["model"] = lambda request: host.service(Predictions).receive(request)
+    async def receive(request: dict[str, Any]) -> Any:
+        from vgd_kernel.features.serving.model import Predictions
+
+        return await host.service(Predictions).receive(request)
+
+    endpoint.operations["model"] = receive

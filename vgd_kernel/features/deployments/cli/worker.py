@@ -211,7 +211,6 @@ def _run_worker(
     from vgd_kernel.app import deployment_services
     from vgd_kernel.features.deployments.worker.worker import serve
     from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
-    from vgd_kernel.features.edge.tables.table_file import TableFile
     from vgd_kernel.model.registry import installed
 
     sys.path.append(os.getcwd())  # noqa: PTH109 - flows may import modules from the folder
@@ -230,7 +229,7 @@ def _run_worker(
         home=home,
         wire_logs=_wire_logs(arguments, scheduler, identity),
         mesh=settings.mesh,
-        tables=TableFile(tables_file(settings)),
+        tables=tables_file(settings),
         restart=restart,
     )
     options = with_network(options, arguments, settings, proxy)

@@ -30,7 +30,6 @@ from vgd_kernel.features.deployments.partitions import (
 from vgd_kernel.features.deployments.replicas import Part, Staging
 from vgd_kernel.features.deployments.store.deployments import Deployment, DeploymentTable, Revision
 from vgd_kernel.features.deployments.worker_requirements import needed_modules
-from vgd_kernel.features.edge.table_model import DEFAULT_TABLE
 from vgd_kernel.model.document.expand import expand
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import Entry, FlowDocument
@@ -131,7 +130,7 @@ class DeploymentSpec:
         origin: The source file and folder of the newest revision.
         mqtt_clients: Its MQTT connections that have a client ID.
         sandbox: The access of the newest revision, as JSON.
-        tables: The names of its replicated tables.
+        table_nodes: The entries of its replicated tables.
         warnings: What its replicas do not share.
     """
 
@@ -145,7 +144,7 @@ class DeploymentSpec:
     origin: Origin = field(default_factory=Origin)
     mqtt_clients: tuple[MqttClient, ...] = ()
     sandbox: Mapping[str, Any] = field(default_factory=dict)
-    tables: frozenset[str] = frozenset()
+    table_nodes: tuple[Entry, ...] = ()
     warnings: tuple[str, ...] = ()
     has_outbox: bool = False
 
@@ -204,11 +203,10 @@ class Catalog:
         if staging and (base := self._store[DeploymentTable].revision(name, staging.base)):
             spec = _in_waves(spec, base, staging)
         clients, sandbox = _mqtt_clients(spec, revision), self.describe_sandbox(revision)
-        nodes = (entry for entry in revision.flow if has_type(entry, "table"))
-        tables = frozenset(str(it.get("table", DEFAULT_TABLE)).strip().lower() for it in nodes)
+        tables = tuple(entry for entry in revision.flow if has_type(entry, "table"))
         spec = replace(spec, has_outbox=any(has_type(it, "outbox") for it in revision.flow))
         return replace(
-            spec, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox, tables=tables
+            spec, origin=revision.origin, mqtt_clients=clients, sandbox=sandbox, table_nodes=tables
         )
 
     def warnings(self, name: str) -> list[str]:

@@ -26,7 +26,7 @@ from vgd_kernel.features.deployments.control.catalog import Catalog, DeploymentS
 from vgd_kernel.features.deployments.control.journals import Journals
 from vgd_kernel.features.deployments.control.leadership import Leadership
 from vgd_kernel.features.deployments.control.legacy_faults import watch_legacy, with_faults
-from vgd_kernel.features.deployments.control.orders import Orders
+from vgd_kernel.features.deployments.control.orders import Orders, Preparer
 from vgd_kernel.features.deployments.control.placement_events import (
     NEVER_SEEN,
     Busy,
@@ -79,8 +79,6 @@ from vgd_kernel.toolkit.telemetry.faults import Fault
 
 if TYPE_CHECKING:
     from vgd_kernel.features.deployments.trust import Trust
-    from vgd_kernel.features.edge.tables.relay import TableRelay
-    from vgd_kernel.features.serving.registry import Registry
     from vgd_kernel.services.outboxes import Waiting
 
 
@@ -108,8 +106,9 @@ class Controller:
         backlogs: The messages queued on the workers' disks.
         give: Resolves the secrets in entries that are sent to a worker.
         bundling: Supplies workers with the Python environments of revisions.
-        models: The trained models that are sent to workers with their flows.
-        tables: Merges the replicated tables of devices.
+        preparers: By node type, a step that readies a worker for a flow with such a node.
+        vitals_listeners: Are called with each heartbeat of a worker.
+        fault_sources: Return further faults of a deployment, for its status.
         trust: This server's identity; without it, only local workers are used.
         leading: Whether this server may give orders; in a group of servers, only the leader may.
         vitals: The workers' health metrics, by address.
@@ -184,8 +183,9 @@ class Controller:
         self.confine = lambda revision, entries: (entries, {})
         self.give: Callable[[Iterable[Entry]], list[Entry]] = list
         self.bundling: BundleManager
-        self.models: Registry | None = None
-        self.tables: TableRelay | None = None
+        self.preparers: dict[str, Preparer] = {}
+        self.vitals_listeners: list[Callable[[Link, Vitals], None]] = []
+        self.fault_sources: list[Callable[[DeploymentSpec], list[Fault]]] = []
         self._events: asyncio.Queue[tuple[ClusterEvent, asyncio.Event]] = asyncio.Queue()
         self._attempts: dict[str, asyncio.Event] = {}  # set when the attempt to link has ended
         self._unannounced: set[str] = set()
@@ -412,7 +412,8 @@ class Controller:
         self._outboxes.pop(address, None)
         if vitals.outboxes:
             self._outboxes[address] = vitals.outboxes
-        self._relay_tables(self.links[address], dict(vitals.tables))
+        for listener in self.vitals_listeners:
+            listener(self.links[address], vitals)
         for id, (epoch, faults) in vitals.faults.items():
             copy = self.machine.copy(id)
             if copy is not None and copy.address == address and copy.faults != faults:
@@ -422,23 +423,6 @@ class Controller:
         """Return a deployment's outboxes that are held up, by place; workers may share a disk."""
         boxes = (item for of_worker in self._outboxes.values() for item in of_worker.items())
         return {place: box for place, box in boxes if deployment_of(box.run) == name}
-
-    def _relay_tables(self, link: Link, progress: dict[str, Any]) -> None:
-        card, request = link.card, partial(link.request, "tables")
-        if self.tables is not None and not card.can("tables") and not card.embedded:
-            self.tables.expect_unknown_holders()
-        elif self.tables is not None and progress:
-            is_device = bool(card.uplink)
-            self._tasks.spawn(self.tables.hear(card.name, progress, request, is_device=is_device))
-
-    def table_faults(self, spec: DeploymentSpec) -> list[Fault]:
-        """Return the faults that keep a deployment's tables from syncing with its devices."""
-        item, relay = self.machine.items.get(spec.row.name), self.tables
-        if item is None or relay is None or not spec.tables:
-            return []
-        cards = filter(None, (self.machine.workers.get(copy.address) for copy in item.wanted()))
-        texts = {text for card in cards for text in relay.problems(card.name, spec.tables)}
-        return [Fault("", "", "", "interrupted", text) for text in sorted(texts)]
 
     def _offline_replicas(self, address: str) -> list[str]:
         """Return the replicas on a worker that may keep running while it is unreachable."""
@@ -554,8 +538,6 @@ class Controller:
         await self._tasks.close()
         await self.uplinks.close()
         await self._tasks.close()  # a device may have dialed in meanwhile
-        if self.tables is not None:
-            await asyncio.to_thread(self.tables.close)
 
 
 def _is_successor(linked: WorkerCard, before: WorkerCard) -> bool:

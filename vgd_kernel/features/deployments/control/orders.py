@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable
 from typing import Any, Protocol
 
 from vgd_kernel.features.deployments.bundle_manager import BundleManager
@@ -36,8 +36,6 @@ from vgd_kernel.features.deployments.replicas import deployment_of, partition_of
 from vgd_kernel.features.deployments.state_sync import StateWriter, split_state, to_rows
 from vgd_kernel.features.deployments.store.deployments import DeploymentTable, Revision
 from vgd_kernel.features.deployments.worker_requirements import named_for
-from vgd_kernel.features.serving.registry import Registry
-from vgd_kernel.features.serving.shipping import ship
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry as NodeTypes
@@ -61,6 +59,9 @@ FOLLOW_AGAIN_S = 2.0
 
 _Prepared = tuple[list[Entry], tuple[Crossing, ...], dict[str, str], list[str]]
 
+Preparer = Callable[[Link, list[Entry]], Awaitable[list[Entry]]]
+"""Sends a worker what a flow needs before it starts, and returns the entries to start."""
+
 logger = logging.getLogger(__name__)
 
 
@@ -74,7 +75,7 @@ class ControllerApi(Protocol):
     give: Callable[[Iterable[Entry]], list[Entry]]
     confine: Callable[[Revision, list[Entry]], tuple[list[Entry], dict[str, Any]]]
     types_of: Callable[[Revision], NodeTypes]
-    models: Registry | None
+    preparers: dict[str, Preparer]
 
     def post(self, event: ClusterEvent) -> asyncio.Event:
         """Queue an event for the machine."""
@@ -200,12 +201,17 @@ class Orders:
                 journal.note(str(problem), level="warn")
             copy = self._controller.machine.copy(order.name)
             brings = bool(copy and copy.part and copy.part.placement.bring_packages)
-            if copy is not None and (brings or any(has_type(each, "predict") for each in flow)):
+            preparers = [
+                prepare
+                for type, prepare in self._controller.preparers.items()
+                if any(has_type(entry, type) for entry in flow)
+            ]
+            if copy is not None and (brings or preparers):
                 if brings:
                     types = await asyncio.to_thread(self._controller.types_of, revision)
                     await bring_packages(link, flow, journal.note, types)
-                if self._controller.models is not None:
-                    flow = await ship(self._controller.models, link, flow)
+                for prepare in preparers:
+                    flow = await prepare(link, flow)
                 if copy.epoch != order.epoch or copy.address != order.address:
                     return  # it was stopped or deployed again meanwhile
             if self._controller.machine.copy(order.name) is None:

@@ -100,6 +100,8 @@ class Endpoint:
         self.uplink: Uplink | None = None
         self.table_progress: Callable[[], dict[str, Any]] = dict  # for the heartbeat
         self.outboxes: Callable[[], dict[str, Any]] = dict  # those that are held up
+        self.problem_sources: list[Callable[[], list[str]]] = []  # for `vgd worker status`
+        self.started = asyncio.Event()
         self.extra_modules: tuple[str, ...] = ()  # for the planner
         self.operations: dict[str, Callable[[dict[str, Any]], Awaitable[Any]]] = {}  # of features
         self.expulsion = ""  # why a server made this worker exit with an error
@@ -128,6 +130,7 @@ class Endpoint:
         self._tasks.spawn(self._enforce_lease())
         self._tasks.spawn(self._leaders.search(self._needs_no_leader))
         await self._membership.start(self.card)
+        self.started.set()
 
     def _needs_no_leader(self) -> bool:
         return bool(self.pace) or (self.connected and not self._lease.is_out)

@@ -37,13 +37,11 @@ class OfflineTasks:
     Attributes:
         endpoint: The worker's current endpoint; None while its address changes.
         is_revoked: Whether a server has reported that this worker's certificate is revoked.
-        table_problems: Returns warnings about its tables, for the report.
     """
 
     def __init__(self, host: FlowHost, membership: Membership, identity: Identity | None) -> None:
         self.endpoint: Endpoint | None = None
         self.is_revoked = False
-        self.table_problems: Callable[[], list[str]] = list
         self._host = host
         self._membership = membership
         self._identity = identity
@@ -96,7 +94,9 @@ class OfflineTasks:
     def _facts(self, endpoint: Endpoint, home: DataDirectory) -> dict[str, Any]:
         identity = self._identity
         expiry = identity.clock_problem or identity.problem if identity else ""
-        problems = [*home.problems(), expiry, self._refusal, *self.table_problems()]
+        problems = [*home.problems(), expiry, self._refusal]
+        for source in endpoint.problem_sources:
+            problems += source()
         if endpoint.uplink is not None:
             problems.append(endpoint.uplink.problem)
         if self._host.exchange is not None:

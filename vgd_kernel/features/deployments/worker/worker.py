@@ -45,8 +45,6 @@ from vgd_kernel.features.deployments.worker.worker_options import (
     resolve_options,
     used_identity,
 )
-from vgd_kernel.features.edge.table_model import EdgeTables
-from vgd_kernel.features.edge.tables.sync import share_tables
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import HeavyWork
@@ -115,7 +113,7 @@ async def serve(
         identity=identity,
         port=options.port_of("dask"),
     )
-    services = _worker_services(services, options, membership)
+    services = _worker_services(services, membership)
     host = _make_host(options, registry, services, environment)
     offline, tasks = OfflineTasks(host, membership, identity), TaskSet("worker")
     async with contextlib.AsyncExitStack() as stack:
@@ -159,16 +157,11 @@ async def serve(
         raise PlatformError(f"The certificate of the {identity.peer} was revoked. {JOIN}")
 
 
-def _worker_services(
-    services: Mapping[type, Any], options: WorkerOptions, membership: Membership
-) -> Mapping[type, Any]:
-    """Return the services with this worker's cluster for heavy work, and with its tables."""
+def _worker_services(services: Mapping[type, Any], membership: Membership) -> Mapping[type, Any]:
+    """Return the services with this worker's cluster for heavy work."""
     heavy = services.get(HeavyWork)
     if isinstance(heavy, Heavy):
         services = {**services, HeavyWork: heavy.in_cluster(lambda: membership.scheduler)}
-    if options.tables is not None:
-        options.tables.sign_as(name_of(options))
-        services = {**services, EdgeTables: options.tables}
     return services
 
 
@@ -185,11 +178,6 @@ def _begin_tasks(
     assert offline.endpoint is not None
     if options.orphan_timeout_s is not None:
         tasks.spawn(_exit_if_orphaned(offline.endpoint, options.orphan_timeout_s, stop))
-    if options.tables is not None:
-        syncing = share_tables(options.tables, offline.endpoint.mesh)
-        offline.endpoint.table_progress = lambda: syncing.progress
-        offline.table_problems = syncing.problems
-        tasks.spawn(syncing.run())
     if options.home is not None:
         tasks.spawn(offline.report(options.home))
         if options.identity is not None:
@@ -310,6 +298,9 @@ def _make_host(
     services: Mapping[type, Any],
     environment: Mapping[str, str],
 ) -> FlowHost:
+    for part in parts("worker_part"):
+        if hasattr(part, "services"):
+            services = {**services, **part.services(options)}
     return FlowHost(registry, services, environment, partial(_open_exchange, options), options.home)
 
 

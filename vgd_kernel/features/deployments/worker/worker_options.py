@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Literal
 from vgd_kernel.features.deployments.uplink.heartbeat_intervals import METERED, STANDARD
 from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.process_restart import ProcessRestart
-from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.cluster.addresses import choose_identity, local_address
 from vgd_kernel.services.cluster.config import PORTS_PER_WORKER
@@ -46,7 +45,7 @@ class WorkerOptions:
         home: The data directory that saves its flows for a reboot; None for none.
         wire_logs: The folder for wire logs; None for a temporary one, private to this process.
         mesh: The mesh settings; None to stay out of the mesh.
-        tables: The data of table nodes, which it syncs with other workers over the mesh.
+        tables: The file of table nodes, which it syncs with other workers over the mesh.
         dial_out: Whether it uses only the connection that it dials; ``auto``: if it has to.
         metered: Whether it dials out, and minimizes its traffic.
         proxy: The HTTP proxy for connections to the server.
@@ -67,7 +66,7 @@ class WorkerOptions:
     telemetry: TelemetrySettings | None = None
     home: DataDirectory | None = None
     mesh: MeshSettings | None = None
-    tables: TableFile | None = None
+    tables: Path | None = None
     wire_logs: Path | None = None
     reserved: bool = False
     dial_out: Literal["auto", "on", "off"] = "auto"
