@@ -7,6 +7,7 @@ import logging
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import replace
 from pathlib import Path
+from types import ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar
 
 from vgd_kernel._moved_modules import keep_moved_names
@@ -233,7 +234,8 @@ class Platform:
     """The server side of all features over one state folder, in whichever process starts it.
 
     Features add their services with `provide`, and find those of others by class, as in
-    ``platform[Deployments]``.
+    ``platform[Deployments]``. A feature whose ``is_in_use(platform)`` returns false has no stored
+    work to resume, so it is set up only when one of its services is first requested.
 
     Attributes:
         settings: See `vgd_kernel.settings`.
@@ -281,8 +283,14 @@ class Platform:
         self.standing = JobOwners(folder, settings.rights)
         self.servers: Callable[[], list[dict[str, Any]]] = list
         self._services: dict[type, Any] = {}
+        self._hooks: list[Hooks] = []
+        self._deferred: dict[str, ModuleType] = {}  # `server` parts, by feature
         with without_collector():
-            self._hooks: list[Hooks] = [part.setup(self) for part in parts("server")]
+            for part in parts("server"):
+                if hasattr(part, "is_in_use") and not part.is_in_use(self):
+                    self._deferred[_feature_of(part.__name__)] = part
+                else:
+                    self._hooks.append(part.setup(self))
 
     def provide(self, **services: object) -> None:
         """Make services available by their classes, and as attributes by their names."""
@@ -291,8 +299,10 @@ class Platform:
 
     def __getitem__(self, kind: type[ServiceT]) -> ServiceT:
         """Return the service of a class that a feature has provided."""
+        owner = _feature_of(kind.__module__)
+        if part := self._deferred.pop(owner, None):
+            self._hooks.append(part.setup(self))
         if kind not in self._services:
-            owner = kind.__module__.partition(".features.")[2].partition(".")[0]
             advice = f'Add "{owner}" to `requires` of the feature that uses it, or pass'
             raise PlatformError(
                 f"No feature has provided {kind.__name__} yet. {advice if owner else 'Pass'} it to "
@@ -322,6 +332,10 @@ class Platform:
             await _run_hooks(self._hooks[::-1], round)
         self.revisions.close()
         self.store.close()
+
+
+def _feature_of(module: str) -> str:
+    return module.partition(".features.")[2].partition(".")[0]
 
 
 async def _run_hooks(features: list[Hooks], name: str, *arguments: object) -> None:

@@ -32,12 +32,17 @@ class Feature(NamedTuple):
             relative to its folder. They are imported when they are first used.
         libraries: Optional modules that it imports on demand and that no `NodeSpec` requires.
             ``vgd doctor`` checks that those which are installed load.
+        routes: The paths below ``/vgd/api`` with which its routes begin. A server imports its
+            ``routes`` part for the first such request, or for any REST request if it lists none.
+        server_routes: Likewise for its routes outside the REST API, below the server's base URL.
     """
 
     requires: tuple[str, ...] = ()
     exports: tuple[str, ...] = ()
     public: tuple[str, ...] = ()
     libraries: tuple[str, ...] = ()
+    routes: tuple[str, ...] = ()
+    server_routes: tuple[str, ...] = ()
 
 
 @cache

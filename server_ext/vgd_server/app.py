@@ -10,7 +10,6 @@ from typing import Any
 
 import jupyter_server
 from jupyter_server.extension.application import ExtensionApp
-from jupyter_server.utils import url_path_join
 from traitlets import Unicode
 
 from vgd_kernel.feature import extended
@@ -31,7 +30,7 @@ from vgd_server.hooks import hooks
 from vgd_server.moves import MoveFollower
 from vgd_server.people import HUB_SCOPE
 from vgd_server.platform_manager import PlatformManager
-from vgd_server.routes import routes, server_routes
+from vgd_server.routes import LazyRouter
 
 SETTING = "vgd_platform"
 """The key of the `PlatformManager` in the web application's settings."""
@@ -105,9 +104,7 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
         return settings
 
     def initialize_handlers(self) -> None:
-        for path, handler in routes():
-            self.handlers.append((url_path_join("/vgd/api", path), handler))
-        self.handlers.extend(server_routes())
+        LazyRouter(self.serverapp.web_app).install()
 
     async def _start_jupyter_server_extension(self, serverapp: Any) -> None:
         """Resume the stored deployments and jobs. Returns quickly if there are none."""

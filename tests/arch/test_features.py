@@ -6,19 +6,19 @@ import re
 import subprocess
 import sys
 from pathlib import Path
-from types import SimpleNamespace
 
 import httpx
 import pytest
 from processes import VGD
 from servers import TOKEN, always_up
-from vgd_server.routes import routes
+from vgd_server.routes import declared, parts_for, routes, server_routes, templates
 from waiting import wait_until
 
 import vgd_kernel
 from vgd_kernel.app import Platform
 from vgd_kernel.feature import FeatureError
 from vgd_kernel.features.audit import extension as audit
+from vgd_kernel.features.audit.search import subject_of
 from vgd_kernel.features.monitoring.collector import Collector
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import PlatformError
@@ -285,12 +285,29 @@ def test_a_duplicate_route_names_both_files(monkeypatch):
 def test_an_audit_watch_for_no_route_is_refused(monkeypatch):
     monkeypatch.setattr("vgd_server.handlers.WATCHES", [("banner", object)], raising=False)
     with pytest.raises(FeatureError, match='"banner", which no route changes'):
-        audit.HOOKS.load(SimpleNamespace(settings={"vgd_settings": None}))
+        audit.watches_of(("vgd_server.handlers",))
+
+
+def test_a_request_loads_the_handler_and_the_audit_watch_of_its_path():
+    watches = dict(declared("WATCHES"))
+    for template, handler in templates():
+        path = f"/user/ada/vgd/api{template}"
+        parts = parts_for(path, "/user/ada/")
+        assert (template, handler) in templates(parts), "add it to the feature's `routes`"
+        kind = subject_of(f"PUT {path}").kind
+        assert audit.watches_of(parts).get(kind) is watches.get(kind), template
+    for pattern, handler in server_routes():
+        assert (pattern, handler) in server_routes(parts_for(pattern))
+
+
+@pytest.mark.parametrize("path", ["/lab", "/files/sales.csv", "/api/kernels", "/metrics2"])
+def test_a_request_for_jupyter_itself_loads_no_routes(path):
+    assert parts_for(path) == ()
 
 
 def test_a_service_that_is_not_provided_yet_names_the_feature_to_require():
     platform = Platform.__new__(Platform)
-    platform._services = {}
+    platform._services, platform._deferred = {}, {}
     with pytest.raises(PlatformError, match=r'Collector yet. Add "monitoring" to `requires`'):
         platform[Collector]
 

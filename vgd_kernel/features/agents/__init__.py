@@ -16,4 +16,4 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.toolkit.llm
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",))
+FEATURE = Feature(requires=("deployments",), routes=("/offers",))

@@ -15,4 +15,6 @@ Flows that call or offer MCP tools belong to the feature ``agents``.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("ai", "deployments", "history", "jobs", "tables"))
+FEATURE = Feature(
+    requires=("ai", "deployments", "history", "jobs", "tables"), routes=("/canvases",)
+)

@@ -17,7 +17,7 @@ from typing import Any
 from vgd_server.forwarding import CHANGE, ElsewhereError
 from vgd_server.hooks import ExtensionHooks
 from vgd_server.people import person_of
-from vgd_server.routes import declared
+from vgd_server.routes import Parts, declared, parts_for
 
 from vgd_kernel.app import secret_store
 from vgd_kernel.feature import FeatureError
@@ -40,12 +40,13 @@ logger = logging.getLogger("vgd_server.watching")  # logging configurations name
 def _load(app: Any) -> None:
     settings = app.settings["vgd_settings"]
     app.settings["vgd_audit"] = cache(lambda: AuditLog(state_folder(settings(), app.root)))
-    app.settings["vgd_watches"] = _watches()
 
 
-def _watches() -> dict[str, type]:
-    watches = dict(declared("WATCHES"))
-    kinds = {subject_of(f"PUT /vgd/api{path}").kind for path, _ in declared("ROUTES")}
+@cache
+def watches_of(parts: Parts) -> dict[str, type]:
+    """Return the watches that some parts declare, by the kind of resource."""
+    watches = dict(declared("WATCHES", parts))
+    kinds = {subject_of(f"PUT /vgd/api{path}").kind for path, _ in declared("ROUTES", parts)}
     if unknown := sorted(watches.keys() - kinds):
         raise FeatureError(
             f'WATCHES names "{unknown[0]}", which no route changes. Use one of: '
@@ -57,7 +58,8 @@ def _watches() -> dict[str, type]:
 async def _watch(handler: Any, method: Callable[[], Awaitable[Any]]) -> Any:
     """Run a handler method, and store what it changed in ``handler.change``."""
     subject = subject_of(f"{handler.request.method} {handler.request.path}")
-    kind = handler.settings["vgd_watches"].get(subject.kind)
+    parts = parts_for(handler.request.path, handler.settings["base_url"])
+    kind = watches_of(parts).get(subject.kind)
     if kind is None or subject.action in _UNCHANGING:
         return await method()
     watch = kind(handler, subject)

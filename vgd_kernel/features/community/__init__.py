@@ -33,4 +33,5 @@ FEATURE = Feature(
         "settings_server",
         "user_settings",
     ),
+    routes=("/packages",),
 )

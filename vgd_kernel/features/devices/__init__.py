@@ -11,4 +11,6 @@ from heartbeats and from the snapshots of the metrics collector.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("audit", "deployments", "monitoring"), exports=("service",))
+FEATURE = Feature(
+    requires=("audit", "deployments", "monitoring"), exports=("service",), routes=("/devices",)
+)

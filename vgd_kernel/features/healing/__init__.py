@@ -19,4 +19,7 @@ knowledge of what has helped. Remedies can open the circuit breaker that all out
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("audit", "deployments", "monitoring"))
+FEATURE = Feature(
+    requires=("audit", "deployments", "monitoring"),
+    routes=("/healing", "/deployments/{name}/set-aside"),
+)

@@ -13,4 +13,11 @@ the REST API, Python and the command line.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments", "jobs"))
+FEATURE = Feature(
+    requires=("deployments", "jobs"),
+    routes=(
+        "/deployments/{name}/recordings",
+        "/jobs/{id}/runs/{run}/history",
+        "/jobs/{id}/runs/{run}/retry",
+    ),
+)

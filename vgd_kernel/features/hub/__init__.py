@@ -24,4 +24,13 @@ FEATURE = Feature(
     requires=("audit", "community", "deployments", "jobs", "kubernetes", "monitoring"),
     exports=("cli.hub_folder", "folder", "space_lists", "spaces"),
     public=("notebook.sharing:shared_with_me", "notebook.sharing:shares", "notebook.usage:usage"),
+    routes=(
+        "/files",
+        "/hidden-values",
+        "/limits",
+        "/plain-secrets",
+        "/shares",
+        "/spaces",
+        "/usage",
+    ),
 )

@@ -11,4 +11,4 @@ are in `deployments.mesh`.
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",), public=("notebook:mesh",))
+FEATURE = Feature(requires=("deployments",), public=("notebook:mesh",), routes=("/mesh",))

@@ -18,4 +18,14 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("audit", "deployments", "edge", "jobs", "tables"),
     exports=("alerts", "collector", "series.store"),
+    routes=(
+        "/alert-rules",
+        "/alerts",
+        "/metrics",
+        "/operations",
+        "/plotly.js",
+        "/series",
+        "/silences",
+    ),
+    server_routes=("/metrics",),
 )

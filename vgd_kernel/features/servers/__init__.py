@@ -17,4 +17,4 @@ A server whose term has lapsed renews no worker's lease. A single server starts 
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",))
+FEATURE = Feature(requires=("deployments",), routes=("/server-tokens", "/servers"))

@@ -4,11 +4,16 @@ from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.devices.service import Devices
 from vgd_kernel.features.environments.cache import Cache
-from vgd_kernel.features.upgrades.service import Upgrades
 from vgd_kernel.features.upgrades.store import UpgradeTable
 
 
+def is_in_use(platform: Platform) -> bool:
+    return bool(platform.store[UpgradeTable].all())
+
+
 def setup(platform: Platform) -> Hooks:
+    from vgd_kernel.features.upgrades.service import Upgrades
+
     table, cache = platform.store[UpgradeTable], Cache.of(platform.settings)
     upgrades = Upgrades(platform[Deployments], platform[Devices], table, cache)
     platform.provide(upgrades=upgrades)

@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.upgrades.eligibility import REFUSALS, UPGRADE
-from vgd_kernel.features.upgrades.settings import UpgradeSettings
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.settings import read_settings
 from vgd_kernel.system.host import CAN_REPLACE_PROCESS
@@ -46,6 +45,8 @@ def _capability(options: WorkerOptions) -> str:
         return "no-upgrade:pod"
     if not CAN_REPLACE_PROCESS:
         return "no-upgrade:windows"
+    from vgd_kernel.features.upgrades.settings import UpgradeSettings
+
     with suppress(PlatformError):  # unreadable settings allow nothing
         if read_settings(restart.folder, restart.environment)[UpgradeSettings].allow_upgrades:
             return UPGRADE if options.home else "no-upgrade:ephemeral"

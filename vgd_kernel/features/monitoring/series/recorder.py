@@ -12,9 +12,8 @@ from collections import defaultdict
 from collections.abc import Callable, Iterable, Mapping
 from itertools import chain
 from pathlib import Path
+from typing import TYPE_CHECKING
 
-from vgd_kernel.features.edge.model import Queue
-from vgd_kernel.features.edge.outbox import Outbox
 from vgd_kernel.features.monitoring.alerts import Alerts
 from vgd_kernel.features.monitoring.influx import MAX_NS, Influx, InfluxError, Version, check, line
 from vgd_kernel.features.monitoring.series.levels import ALL_FLOWS, FLOW_SERIES, levels_of
@@ -32,6 +31,9 @@ from vgd_kernel.services.telemetry.snapshot import Snapshot
 from vgd_kernel.system.tasks import TaskSet
 from vgd_kernel.toolkit.net.http import HttpSession
 from vgd_kernel.toolkit.values.well_formed import well_formed
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.edge.model import Queue
 
 _ALERT = "MetricsNotExported"
 _VERSIONS: Mapping[str, Version] = {"1": "1.x", "2": "2.0", "3": "3", "victoria": "victoria"}
@@ -62,6 +64,8 @@ class Recorder:
         self._alerts = alerts
         self.export: MetricsExport | None = None
         if settings.influx_url:
+            from vgd_kernel.features.edge.outbox import Outbox
+
             self.export = MetricsExport(
                 _server(settings),
                 Outbox(folder / "series-outbox.sqlite"),
