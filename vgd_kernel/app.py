@@ -39,6 +39,7 @@ from vgd_kernel.settings import (
 )
 from vgd_kernel.toolkit.js.fast_path import differences
 from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import TRUSTED
 
 if TYPE_CHECKING:
@@ -68,7 +69,7 @@ def check_flow(
 
     ``services`` override the process's own. Only a local flow needs its secrets in this store.
     """
-    problems = check(document, registry, {**runtime_services(), **(services or {})}.__getitem__)
+    problems = check(document, registry, service_finder({**runtime_services(), **(services or {})}))
     if differences(document):
         problems = (*problems, *engines_of(document, registry).warnings)
     return (*problems, *secret_store(registry).missing(document)) if is_local else problems

@@ -1,8 +1,10 @@
 """Builds the services that nodes get from ``ctx.service``, as a map of protocols to objects.
 
-A feature adds its own with ``services(settings)`` in its ``run_services.py``.
+A feature adds its own with ``services(settings)`` in its ``run_services.py``. Those of an optional
+feature are imported when a node first asks for one.
 """
 
+import threading
 from collections.abc import Mapping
 from functools import cache, partial
 from pathlib import Path
@@ -10,7 +12,9 @@ from typing import Any
 
 from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.engine.execution.sandbox_guard import SandboxSite
-from vgd_kernel.feature import parts
+from vgd_kernel.engine.folder import outside
+from vgd_kernel.feature import PRODUCT, feature_of, features, parts_of
+from vgd_kernel.model.catalog.community import NodeRedRuntime
 from vgd_kernel.model.services import (
     FlowLimits,
     HeavyWork,
@@ -39,7 +43,9 @@ from vgd_kernel.settings import (
 from vgd_kernel.toolkit.js.sidecar import Sidecars
 from vgd_kernel.toolkit.python.garbage import without_collector
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes, listed
+from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
 
 @cache
@@ -52,12 +58,16 @@ def deployment_services() -> Mapping[type, Any]:
     return {**runtime_services(), Policy: read_settings(Path.cwd()).sandbox.policy("deployments")}
 
 
-@without_collector()  # it imports a part of every feature
+@without_collector()  # it imports a part of the product's features
 def make_services(settings: Settings) -> Mapping[type, Any]:
     client = settings.cluster.client_identity or identity_folder(settings)
     named = settings.cluster.tasks
     tasks = ClusterTasks(lambda: named or settings.cluster.scheduler, client, own=bool(named))
+    optional = _FeatureServices(settings)
     services: dict[type, Any] = {
+        OptionalServices: optional,
+        Tracing: _tracing(settings, optional),
+        NodeRedRuntime: optional.get(NodeRedRuntime),
         HeavyWork: Heavy(Pool(settings.flows.heavy_workers), tasks),
         Workplaces: OwnPlaces(),
         Sandboxes: LazyProxy(partial(_sandboxes, settings)),
@@ -68,9 +78,50 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
         FlowLimits: settings.flows.limits(),
         **network_services(settings.network, PortHolders(ports_folder(settings))),
     }
-    for part in parts("run_services"):
+    for part in parts_of(PRODUCT, "run_services"):
         services |= part.services(settings)
     return services
+
+
+class _FeatureServices:
+    """Implements `OptionalServices`."""
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        self._services: dict[type, Any] = {}
+        self._unloaded = features().keys() - PRODUCT
+        self._lock = threading.RLock()  # all runs and threads must get the same instance
+
+    def get(self, protocol: type) -> Any:
+        if protocol not in self._services:
+            with self._lock:
+                for name in filter(self._unloaded.__contains__, _providers(protocol)):
+                    outside(partial(self._load, name))  # they outlast the run that asks first
+        return self._services.get(protocol)
+
+    def _load(self, feature: str) -> None:
+        for part in parts_of({feature}, "run_services"):
+            self._services.update(part.services(self._settings))
+        self._unloaded.remove(feature)
+
+
+@cache
+def _providers(protocol: type) -> list[str]:
+    """Return the features that may implement a protocol."""
+    return [
+        name
+        for name, feature in features().items()
+        if name == feature_of(protocol.__module__) or protocol.__name__ in feature.implements
+    ]
+
+
+def _tracing(settings: Settings, optional: OptionalServices) -> Tracing:
+    """Return the service that samples messages; exporting them or choosing flows is optional."""
+    telemetry = settings.telemetry
+    sampling = Tracing(lambda _: telemetry.trace_share)
+    if telemetry.trace_endpoint or telemetry.trace_flows:
+        return optional.get(Tracing) or sampling
+    return sampling
 
 
 def sandbox_site(settings: Settings) -> SandboxSite:

@@ -9,13 +9,16 @@ file name, and imported only by the process that needs them.
 import importlib
 import os
 import sys
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 from functools import cache
 from graphlib import CycleError, TopologicalSorter
 from types import ModuleType
 from typing import NamedTuple
 
 PACKAGE = "vgd_kernel.features"
+
+PRODUCT = ("audit", "deployments", "environments", "jobs", "tables")
+"""The features that make up the product with the core. All others are optional."""
 
 
 class FeatureError(ImportError):
@@ -32,6 +35,10 @@ class Feature(NamedTuple):
             relative to its folder. They are imported when they are first used.
         libraries: Optional modules that it imports on demand and that no `NodeSpec` requires.
             ``vgd doctor`` checks that those which are installed load.
+        implements: The names of the protocols that its run services implement, other than its own.
+        questions: The prefixes of the questions that it answers, such as ``graph.`` for
+            ``graph.threads``. If it names any, its answers are imported with the first of them.
+        watches_replicas: Its ``questions.py`` observes each deployed replica from its start.
         routes: The paths below ``/vgd/api`` with which its routes begin. A server imports its
             ``routes`` part for the first such request, or for any REST request if it lists none.
         server_routes: Likewise for its routes outside the REST API, below the server's base URL.
@@ -41,6 +48,9 @@ class Feature(NamedTuple):
     exports: tuple[str, ...] = ()
     public: tuple[str, ...] = ()
     libraries: tuple[str, ...] = ()
+    implements: tuple[str, ...] = ()
+    questions: tuple[str, ...] = ()
+    watches_replicas: bool = False
     routes: tuple[str, ...] = ()
     server_routes: tuple[str, ...] = ()
 
@@ -140,22 +150,36 @@ def parts(part: str) -> Iterator[ModuleType]:
     return map(importlib.import_module, part_names(part))
 
 
-@cache
-def extended(base: type, part: str) -> type:
-    """Return a class that inherits from every subclass of ``base`` that features define.
+def parts_of(names: Container[str], part: str) -> Iterator[ModuleType]:
+    """Import and yield a part of some features only."""
+    for module in part_names(part):
+        if feature_of(module) in names:
+            yield importlib.import_module(module)
 
-    A feature comes before those that it requires in the method resolution order, so it may
-    override their methods, or inherit from their subclasses. Type checkers cannot follow this, so
-    ``make fix`` writes the result to ``assembled.pyi`` for them.
 
-    Args:
-        part: The part of a feature that has its subclasses, such as ``client``.
-    """
-    subclasses = [
+def feature_of(module: str) -> str:
+    """Return the feature that a module belongs to; empty for the core and for other packages."""
+    if not module.startswith(f"{PACKAGE}."):
+        return ""
+    return module.removeprefix(f"{PACKAGE}.").partition(".")[0]
+
+
+def subclasses_in(module: ModuleType, base: type) -> list[type]:
+    """Return the subclasses of ``base`` that a module defines."""
+    return [
         value
-        for module in parts(part)
         for value in vars(module).values()
         if isinstance(value, type) and value.__module__ == module.__name__ and base in value.__mro__
     ]
+
+
+@cache
+def extended(base: type, part: str) -> type:
+    """Return a class that inherits from every subclass of ``base`` in a part of the features.
+
+    This is for internal classes whose methods features override. A feature comes before those that
+    it requires in the method resolution order. Public classes use `feature_methods` instead.
+    """
+    subclasses = [cls for module in parts(part) for cls in subclasses_in(module, base)]
     name = "Extended" + base.__name__.removeprefix("Base")
     return type(name, (*reversed(subclasses), base), {"__module__": __name__})

@@ -136,6 +136,9 @@ def modules_of(*releases):
 @pytest.mark.integration
 def test_every_module_of_the_last_two_releases_has_a_home():
     released = modules_of("9f3c9dd7", "abb2e909")
+    # these only computed warnings that no longer exist
+    deleted = ("duckdb_files", "nodes._comparisons", "sqlite_numbers")
+    released -= {f"vgd_kernel.features.sql.{name}" for name in deleted}
     assert sorted(name for name in released - moved().keys() if not find_spec(name)) == []
 
 

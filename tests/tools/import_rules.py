@@ -12,12 +12,10 @@ from pathlib import Path
 
 import grimp
 
-from vgd_kernel.feature import PACKAGE, features
+from vgd_kernel.feature import PACKAGE, PRODUCT, features
 
 ROOT = Path(__file__).parents[2]
 
-PRODUCT = ("audit", "deployments", "environments", "jobs", "tables")
-"""The features that form the product with the core. All others are optional."""
 
 WEB = ("extension", "routes", "web_service")
 """The modules and packages of a feature that may need Tornado and Jupyter Server."""
@@ -42,6 +40,11 @@ FOR_FEATURES = tuple(
     )
 )
 """What the server extension offers to features."""
+
+PART_LOOKUP = (
+    r"\b(?:(?:parts|part_names|add_features)\(|(?:parts_of|extended|with_feature_methods)\(.+?, )"
+    r'"([\w.]+)"'
+)
 
 
 def is_within(module, *packages):
@@ -124,9 +127,7 @@ def misspelled_parts(folder: Path, imported: set[str]) -> list[str]:
         part
         for package in ("vgd_kernel", "server_ext")
         for file in (ROOT / package).rglob("*.py")
-        for part in re.findall(
-            r'\b(?:parts\(|part_names\(|extended\(\w+, )"([\w.]+)"', file.read_text("utf-8")
-        )
+        for part in re.findall(PART_LOOKUP, file.read_text("utf-8"))
     }
     reports = []
     for pattern, prefix in (("*.py", ""), ("*/__init__.py", ""), ("notebook/*.py", "notebook.")):

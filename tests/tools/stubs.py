@@ -1,7 +1,7 @@
 """Write the files that list what discovery finds at run time; `make fix` runs this.
 
 They are for readers that cannot discover it: type checkers, editors, and the code generators in
-`vgd_kernel.model`, which do not import `Flow`, and code that must start without importing it all.
+`vgd_kernel.toolkit`, which do not import `Flow`, and code that starts without importing it all.
 """
 
 import importlib
@@ -14,11 +14,10 @@ from typing import get_args
 from pydantic import BaseModel
 
 import vgd_kernel
-from vgd_kernel import feature
+from vgd_kernel import feature, feature_methods
 from vgd_kernel.cli.overview import command_modules
 from vgd_kernel.model.registry import Registry, builtin_packages
 from vgd_kernel.notebook.node_methods import declared_parameters
-from vgd_kernel.services.client import Client
 from vgd_kernel.toolkit.builder.names import attribute_name, methods
 from vgd_kernel.toolkit.builder.parameters import annotation_of
 from vgd_kernel.toolkit.builder.signatures import signature_of
@@ -125,15 +124,27 @@ def _public_names():
     yield "def load_ipython_extension(shell: Any) -> None: ..."
 
 
+def _extending_parts():
+    """Return the base class that each part of the features extends."""
+    importlib.import_module("vgd_kernel.services.client")
+    for name in vgd_kernel.__all__:
+        getattr(vgd_kernel, name)
+    return sorted(feature_methods.PARTS.items())
+
+
+def _method_index():
+    yield '"""The methods that features add to public classes, by the module that defines them."""'
+    yield "\n# ruff: noqa: E501\nMETHODS = {"
+    for part, base in _extending_parts():
+        for module in sorted(feature.part_names(part)):
+            yield f'    "{module}": "{" ".join(feature_methods.methods_in(module, base))}",'
+    yield "}  # fmt: skip"
+
+
 def _assembled():
-    public = Client, *(getattr(vgd_kernel, name) for name in vgd_kernel.__all__)
-    extended = {
-        base.__name__: base.__bases__
-        for cls in filter(inspect.isclass, public)
-        for base in cls.__mro__
-        if base.__module__ == feature.__name__
-    }
-    yield '"""The results of `feature.extended`. Import it only under TYPE_CHECKING."""\n'
+    classes = (feature.extended(base, part) for part, base in _extending_parts())
+    extended = {cls.__name__: cls.__bases__ for cls in classes}
+    yield '"""Classes with the methods of all features. Import it only under TYPE_CHECKING."""\n'
     yield from sorted({f"import {cls.__module__}" for bases in extended.values() for cls in bases})
     for name, bases in sorted(extended.items()):
         yield f"\nclass {name}("
@@ -176,6 +187,7 @@ def generated():
     files = {
         "__init__.pyi": _public_names(),
         "assembled.pyi": _assembled(),
+        "feature_method_index.py": _method_index(),
         "cli/index.py": _commands(),
         "toolkit/builder/attributes.py": _attributes(
             flow.registry, FLOW_ATTRIBUTES=of_flow, NODE_ATTRIBUTES=of_node
@@ -186,5 +198,6 @@ def generated():
 
 
 if __name__ == "__main__":
+    feature_methods.METHODS.clear()  # it may be out of date
     for path, text in generated().items():
         path.write_text(text, "utf-8", newline="\n")

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import importlib
 import inspect
+import os
 import pkgutil
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -378,6 +379,24 @@ class _BuiltinPackages(NodePackages):
     """The palette lists built-in types by category and name, wherever they are defined."""
 
     _REMEDY = "Run `vgd doctor` to check the versions of the installed packages."
+
+    def _named_after(self, type: str) -> Iterator[str]:
+        return iter(self._by_file_name.get(re.sub(r"\W", "_", type), ()))
+
+    @cached_property
+    def _by_file_name(self) -> Mapping[str, list[str]]:
+        """The modules by their last name. Listing the folders imports no feature."""
+        root = Path(__file__).parents[2]
+        modules: dict[str, list[str]] = {}
+        for package in self._packages:
+            for folder, subfolders, files in os.walk(root.joinpath(*package.split("."))):
+                subfolders[:] = sorted(name for name in subfolders if not name.startswith("_"))
+                prefix = ".".join(Path(folder).relative_to(root).parts)
+                for file in files:
+                    name, _, suffix = file.partition(".")
+                    if suffix in ("py", "pyc"):
+                        modules.setdefault(name, []).append(f"{prefix}.{name}")
+        return modules
 
     @cached_property
     def classes(self) -> Mapping[str, type[Node]]:

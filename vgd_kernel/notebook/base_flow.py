@@ -51,6 +51,7 @@ from vgd_kernel.notebook.node_ref import (
 from vgd_kernel.notebook.revisions import Differences, Revisions, revision_store
 from vgd_kernel.services.revisions import FlowRevision
 from vgd_kernel.system.files import write_atomic
+from vgd_kernel.system.host import whole_environment
 from vgd_kernel.toolkit.builder.defaults import first_tab, free_id, free_position, new_tab
 from vgd_kernel.toolkit.builder.names import resolve_type
 from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
@@ -124,6 +125,7 @@ class BaseFlow(FlowDocument):
         self._inspection: Inspection | None = None
         self._canvas: Canvas | None = None
         self._backend: CanvasBackend | None = None
+        self._proposal_id = ""  # of the Assistant's open proposal, which a new canvas shows
         self._loaded: Path | None = None
         self._generated: Path | None = None  # `path`, if a feature chose it and not the user
         self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
@@ -201,6 +203,8 @@ class BaseFlow(FlowDocument):
         self.source_file()
         if self._loaded and file.resolve() == self._loaded.resolve():
             self._edit_mode.adopt()
+        if whole_environment().get("VGD_HUB_SERVICE"):
+            self._send_secrets_to_space(file)
         return file
 
     def source_file(self) -> Path | None:
@@ -479,17 +483,36 @@ class BaseFlow(FlowDocument):
     def _plain_fields(
         self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
     ) -> dict[str, Any]:
-        """Convert field values to their flow file form. Features extend this for their types.
+        """Convert field values to their flow file form.
 
         Args:
             cls: The node's type, if known.
             fields: The values as they were passed in Python. They are not modified.
             entry: The node's current entry.
         """
-        return {
+        plain = {
             name: os.fspath(value) if isinstance(value, os.PathLike) else _with_ids(value)
             for name, value in fields.items()
         }
+        if cls is not None and cls.spec.category in ("ai", "documents"):
+            return self._model_fields(cls, plain, entry)
+        return plain
+
+    # Features override the next three methods. Calling one imports its feature, so the callers
+    # first rule out the ordinary case.
+
+    def _model_fields(
+        self, cls: type[Node], plain: dict[str, Any], entry: Mapping[str, Any]
+    ) -> dict[str, Any]:
+        """Convert the fields that only nodes for language models have."""
+        return plain
+
+    def _graph_entry(self, node: object, config: Mapping[str, Any]) -> dict[str, Any] | None:
+        """Return the entry for a LangGraph graph or its factory; None for anything else."""
+        return None
+
+    def _send_secrets_to_space(self, file: Path) -> None:
+        """Give the secrets of a saved file to the user's space on a hub, whose jobs run it."""
 
     def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
         if isinstance(node, Node):
@@ -503,6 +526,8 @@ class BaseFlow(FlowDocument):
             cls = self.registry.get(node)
             assert cls is not None, "the name was resolved"
             return self._raw(cls, config) | {"type": node}
+        if graph := self._graph_entry(node, config):
+            return graph
         if not callable(node):
             fields = {"variable": self._variables.bind(node), **config}
             return self._raw(self.registry.builtin_name(VARIABLE_TYPE), fields)

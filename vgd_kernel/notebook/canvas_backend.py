@@ -13,7 +13,6 @@ from uuid import uuid4
 from vgd_kernel.app import secret_store
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.feature import parts
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.document.cases import cases_of
@@ -122,8 +121,9 @@ class CanvasBackend:
             edit_questions(flow),
             further=lambda: self._shown_remote() or flow.inspection.questions,
         )
-        for module in parts("notebook.canvas"):
-            module.attach(self)
+        self.questions.add_features("notebook.canvas", self)
+        if flow._proposal_id:
+            post({"kind": "proposal", "id": flow._proposal_id})
         self._unobserve = flow.observe(self._changed)
         engine_loop().loop.call_soon_threadsafe(flow.inspection.retention.attach)
         if flow.live is not None:

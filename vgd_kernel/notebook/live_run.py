@@ -30,7 +30,7 @@ from vgd_kernel.engine.measurement.live_frames import FRAMES_PER_SECOND, LiveFra
 from vgd_kernel.engine.measurement.metrics import NodeMetrics
 from vgd_kernel.engine.reporting.verdict import Failure, Verdict
 from vgd_kernel.engine.scheduling.watchdog import is_unlimited_step_running
-from vgd_kernel.feature import extended
+from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.model import FlowDocument, Message, Registry, clone
 from vgd_kernel.model.catalog.community import EndsWhenIdle
 from vgd_kernel.model.document.partial_runs import Part, nodes_of, starts_of
@@ -84,7 +84,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.outputs import FlowOutputs
     from vgd_kernel.toolkit.llm.questions import Question
 else:
-    ExtendedRun = extended(BaseRun, "notebook.run_methods")
+    ExtendedRun = BaseRun
 
 _TIMED_FOR_MEDIAN = 20
 
@@ -117,6 +117,7 @@ Mode = Literal["live", "canvas", "job"]
 logger = logging.getLogger(__name__)
 
 
+@with_feature_methods(BaseRun, "notebook.run_methods")
 class LiveRun(ExtendedRun):
     """A running flow. Use it as a sync or async context manager, or call `stop` when done.
 

@@ -4,17 +4,16 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from vgd_kernel.feature import extended
+from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.services.base_client import BaseClient
 
 if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedClient
-
-
 else:
-    ExtendedClient = extended(BaseClient, "client")
+    ExtendedClient = BaseClient
 
 
+@with_feature_methods(BaseClient, "client")
 class Client(ExtendedClient):
     """A thread-safe client for one server. Close it, or use it as a context manager.
 

@@ -27,6 +27,7 @@ from vgd_kernel.system.tasks import cancel_and_wait
 from vgd_kernel.testing.clock import VirtualAlarm, VirtualClock
 from vgd_kernel.testing.engines import engines
 from vgd_kernel.toolkit.runtime.platform_context import UpstreamNode
+from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices
 from vgd_kernel.toolkit.telemetry.events import (
     DebugMessage,
     Displayed,
@@ -393,6 +394,8 @@ class FakeContext(CooperationMixin):
             PlatformError: There is none.
         """
         implementation: ServiceT | None = self._services.get(protocol)
+        if implementation is None and OptionalServices in self._services:
+            implementation = self._services[OptionalServices].get(protocol)
         if implementation is None:
             raise PlatformError(
                 f"The service {protocol.__name__} is not available in this test. Pass "

@@ -43,6 +43,7 @@ from vgd_kernel.toolkit.llm.questions import AnswerHandler, Question
 from vgd_kernel.toolkit.llm.streaming import Pieces
 from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release
 from vgd_kernel.toolkit.runtime.platform_context import StreamObserver, UpstreamNode
+from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices
 from vgd_kernel.toolkit.security.confinement import TRUSTED
 from vgd_kernel.toolkit.security.confinement_rules import is_allowed
 from vgd_kernel.toolkit.security.guard import Guard
@@ -476,11 +477,12 @@ class NodeContext(CooperationMixin):
             )
             is_exempt = guard.is_active and config is not None and is_allowed(config, guard.policy)
             return cast("ServiceT", guard.under(TRUSTED) if is_exempt else guard)
-        service: ServiceT | None = self._components.services.get(protocol)
+        services = self._components.services
+        service: ServiceT | None = services.get(protocol)
+        if service is None and OptionalServices in services:
+            service = services[OptionalServices].get(protocol)
         if service is None:
-            names = (
-                ", ".join(sorted(known.__name__ for known in self._components.services)) or "none"
-            )
+            names = ", ".join(sorted(known.__name__ for known in services)) or "none"
             raise PlatformError(
                 f"{self._node} requires the service {protocol.__name__}, but this run provides "
                 f"{names}. Start the flow with vgd_kernel.app, or pass the service in "

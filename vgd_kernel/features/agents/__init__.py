@@ -16,4 +16,8 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.toolkit.llm
 
 from vgd_kernel.feature import Feature
 
-FEATURE = Feature(requires=("deployments",), routes=("/offers",))
+FEATURE = Feature(
+    requires=("deployments",),
+    routes=("/offers",),
+    questions=("calls.",),
+)

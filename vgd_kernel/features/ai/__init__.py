@@ -38,4 +38,5 @@ FEATURE = Feature(
         "notebook.chat_wiring",
         "step_totals",
     ),
+    questions=("graph.",),
 )

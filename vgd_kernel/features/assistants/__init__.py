@@ -16,5 +16,7 @@ Flows that call or offer MCP tools belong to the feature ``agents``.
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("ai", "deployments", "history", "jobs", "tables"), routes=("/canvases",)
+    requires=("ai", "deployments", "history", "jobs", "tables"),
+    routes=("/canvases",),
+    questions=("assistant.",),
 )

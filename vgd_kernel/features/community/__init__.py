@@ -34,4 +34,6 @@ FEATURE = Feature(
         "user_settings",
     ),
     routes=("/packages",),
+    implements=("NodeRedRuntime",),
+    questions=("packages.",),
 )

@@ -20,4 +20,5 @@ FEATURE = Feature(
     exports=("model", "vectors.encoders"),
     public=("notebook:VectorStore",),
     libraries=("faiss", "pypdfium2", "tokenizers"),
+    implements=("AttachmentReader", "Embedders"),
 )

@@ -22,4 +22,6 @@ from vgd_kernel.feature import Feature
 FEATURE = Feature(
     requires=("audit", "deployments", "monitoring"),
     routes=("/healing", "/deployments/{name}/set-aside"),
+    questions=("heal.",),
+    watches_replicas=True,
 )

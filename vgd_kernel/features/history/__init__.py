@@ -20,4 +20,6 @@ FEATURE = Feature(
         "/jobs/{id}/runs/{run}/history",
         "/jobs/{id}/runs/{run}/retry",
     ),
+    questions=("history.",),
+    watches_replicas=True,
 )

@@ -33,4 +33,5 @@ FEATURE = Feature(
         "/spaces",
         "/usage",
     ),
+    questions=("hosting.spaces",),
 )

@@ -28,4 +28,5 @@ FEATURE = Feature(
         "/silences",
     ),
     server_routes=("/metrics",),
+    implements=("Tracing",),
 )

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import Any
 
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import PRODUCT, feature_of, parts_of
 from vgd_kernel.model.catalog.labels import reported_name
 from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import BUILTIN_PREFIX
@@ -21,6 +21,7 @@ from vgd_kernel.model.checks.connections import (
     check_steps,
     check_types,
 )
+from vgd_kernel.model.checks.history_settings import check_history
 from vgd_kernel.model.checks.ignored_fields import check_input_orders, ignored_fields
 from vgd_kernel.model.checks.reachability import check_reach
 from vgd_kernel.model.checks.secrets import check_secrets
@@ -139,7 +140,7 @@ def check(
         problems += _missing_outputs(entry, document, registry)
     problems += _check_tabs(document)
     view = View(document, registry, configs)
-    for look in (*CHECKS, *(part.check for part in parts("flow_checks"))):
+    for look in (*CHECKS, *_feature_checks(view), check_history):
         problems += look(view)
     problems += check_input_orders(view)
     problems += check_cases(document)
@@ -148,6 +149,13 @@ def check(
         problems += waiting_graph_steps(cut_graphs(expand(document), registry)).values()
     problems += check_placements(document)
     return tuple(_placed(problem, document, registry) for problem in problems)
+
+
+def _feature_checks(view: View) -> list[Callable[[View], Iterable[Problem]]]:
+    """Return the checks of the product, and of the optional features whose nodes a flow has."""
+    classes = map(view.registry.get, {entry["type"] for entry in view.document})
+    used = {feature_of(cls.__module__) for cls in classes if cls is not None}
+    return [part.check for part in parts_of(used.union(PRODUCT), "flow_checks")]
 
 
 def _placed(problem: Problem, document: FlowDocument, registry: Registry) -> Problem:

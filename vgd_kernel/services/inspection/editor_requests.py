@@ -21,6 +21,7 @@ from vgd_kernel.toolkit.convert.python_script import python_script
 from vgd_kernel.toolkit.convert.svg import draw
 from vgd_kernel.toolkit.python.libraries import need_libraries
 from vgd_kernel.toolkit.runtime.folders import folder_of
+from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
 from vgd_kernel.toolkit.security.confinement_rules import check_allowed
 
@@ -122,7 +123,7 @@ def choice_questions(
         try:
             async with asyncio.timeout(CHOICES_TIMEOUT_S):
                 ask = folder_of(known.__getitem__).wrap(node.choices)
-                offered = await ask(field, known.__getitem__)
+                offered = await ask(field, service_finder(known))
         except TimeoutError:
             raise FlowError(
                 f"The list did not load within {CHOICES_TIMEOUT_S:g} s. Check the service's "

@@ -9,7 +9,6 @@ from typing import Any
 from vgd_kernel.engine import Run
 from vgd_kernel.engine.debugging.buffers import ValueCache
 from vgd_kernel.engine.measurement.live_frames import LiveFrames
-from vgd_kernel.feature import parts
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.services import StepMemory
 from vgd_kernel.services.inspection.breakpoints import Breakpoints
@@ -76,8 +75,7 @@ class Inspection:
             self.data.questions(),
             {"data.node": ReadOnly(self._summary)},
         )
-        for module in parts("questions"):
-            module.attach(self)
+        self.questions.add_features("questions", self)
 
     def _summary(self, node: str) -> dict[str, Any] | None:
         self.retention.lease()
@@ -90,6 +88,8 @@ class Inspection:
     def prepare(self, run: Run) -> None:
         """Attach to a run before its nodes start (`RunOptions.prepare`)."""
         self.run = run
+        if run.custody.is_available:  # it is a replica of a deployment
+            self.questions.load_features(lambda feature: feature.watches_replicas)
         for prepare in self._preparers:
             prepare(run)
 

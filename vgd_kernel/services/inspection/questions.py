@@ -7,12 +7,14 @@ of the value on failure. Each subject provides a table of questions named ``subj
 
 from __future__ import annotations
 
+import importlib
 import inspect
 import logging
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import Any
 
+from vgd_kernel.feature import Feature, feature_of, features, part_names
 from vgd_kernel.model.errors import FlowError, FlowInvalidError, NodeConfigError, VgdError
 
 logger = logging.getLogger(__name__)
@@ -32,6 +34,7 @@ class Questions:
         """Merge tables; ``further`` returns a fallback for unknown names, or raises `VgdError`."""
         self._table: dict[str, Ask] = {}
         self._further = further
+        self._unloaded: dict[str, object] = {}
         for table in tables:
             self.add(table)
 
@@ -39,7 +42,22 @@ class Questions:
         """Add questions, replacing any with the same name."""
         self._table.update(table)
 
+    def add_features(self, part: str, owner: object) -> None:
+        """Let features add their questions with ``attach(owner)`` in one of their parts.
+
+        A feature that declares its `Feature.questions` is imported when the first one is asked.
+        """
+        self._unloaded.update(dict.fromkeys(part_names(part), owner))
+        self.load_features(lambda feature: not feature.questions)
+
+    def load_features(self, is_needed: Callable[[Feature], bool]) -> None:
+        for module, owner in list(self._unloaded.items()):
+            if is_needed(features()[feature_of(module)]):
+                importlib.import_module(module).attach(owner)
+                del self._unloaded[module]
+
     def read_only(self) -> frozenset[str]:
+        self.load_features(lambda _: True)
         return frozenset(name for name, ask in self._table.items() if isinstance(ask, ReadOnly))
 
     async def answer(self, question: str, args: Mapping[str, Any]) -> Any:
@@ -49,10 +67,13 @@ class Questions:
             FlowError: There is no such question, or it takes other arguments.
             VgdError: What the question raises.
         """
+        if question not in self._table:
+            self.load_features(lambda feature: question.startswith(feature.questions))
         ask = self._table.get(question)
         if ask is None and self._further is not None:
             return await self._further().answer(question, args)
         if ask is None:
+            self.load_features(lambda _: True)  # to list their questions too
             raise FlowError(
                 f"Unknown request {question!r}. Supported requests: "
                 f"{', '.join(sorted(self._table))}."

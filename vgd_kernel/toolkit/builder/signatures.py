@@ -8,13 +8,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from datetime import timedelta
-from functools import cache, lru_cache
+from functools import lru_cache
 from typing import Any, NoReturn
 
 from pydantic import ValidationError
 from pydantic_core import PydanticSerializationError, to_jsonable_python
 
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import feature_of, parts_of
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import CHANGE_FIELD, FlowError, NodeConfigError, Problem
 from vgd_kernel.model.flow import Entry
@@ -606,13 +606,14 @@ def _positional_fields(cls: type[Node], parameters: Iterable[Parameter]) -> Sequ
     return [each.keys[0] for each in own[:1]]
 
 
-@cache
-def _sugar() -> dict[str, Sugar]:
-    return core_sugar.SUGAR | {
-        type: sugar for module in parts("sugar") for type, sugar in module.SUGAR.items()
-    }
+def _sugar(cls: type[Node]) -> Sugar:
+    """Return the sugar of a built-in type, which is in the feature that has the type."""
+    sugar = dict(core_sugar.SUGAR)
+    for module in parts_of({feature_of(cls.__module__)}, "sugar"):
+        sugar |= module.SUGAR
+    return sugar.get(builtin_type(cls), Sugar())
 
 
 @lru_cache(maxsize=1024)
 def signature_of(cls: type[Node]) -> Signature:
-    return Signature(cls, _sugar().get(builtin_type(cls), Sugar()))
+    return Signature(cls, _sugar(cls))

@@ -22,7 +22,6 @@ from vgd_kernel.model.errors import FlowError, NodeConfigError, Problem
 from vgd_kernel.model.node import DOCUMENT_FIELDS
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.dependencies import is_langchain_tool
-from vgd_kernel.notebook.node_ref import NodeLike
 from vgd_kernel.toolkit.python.libraries import need_libraries
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
@@ -30,10 +29,6 @@ if TYPE_CHECKING:
     from langgraph.graph.state import CompiledStateGraph
 
     from vgd_kernel.features.ai.notebook.chat import Chat
-
-
-_OWN_CATEGORIES = ("ai", "documents")
-"""These types never come from Node-RED files, so unknown fields can be rejected."""
 
 
 class FlowAI(BaseFlow):
@@ -91,14 +86,14 @@ class FlowAI(BaseFlow):
 
         return export_graph(self, expanded, starts[0], checkpointer)
 
-    def _raw(self, node: NodeLike | object, config: Mapping[str, Any]) -> dict[str, Any]:
-        if is_graph(node) or is_graph_factory(node):
-            fields = {**graph_fields(node), **config}
-            return super()._raw(self.registry.builtin_name("langgraph"), fields)
-        return super()._raw(node, config)
+    def _graph_entry(self, node: object, config: Mapping[str, Any]) -> dict[str, Any] | None:
+        if not (is_graph(node) or is_graph_factory(node)):
+            return None
+        fields = {**graph_fields(node), **config}
+        return self._raw(self.registry.builtin_name("langgraph"), fields)
 
-    def _plain_fields(
-        self, cls: type[Node] | None, fields: Mapping[str, Any], entry: Mapping[str, Any]
+    def _model_fields(
+        self, cls: type[Node], plain: dict[str, Any], entry: Mapping[str, Any]
     ) -> dict[str, Any]:
         """Accept keys as plain fields, categories as plain names, and functions as tools.
 
@@ -106,9 +101,6 @@ class FlowAI(BaseFlow):
             FlowError: A tool is not a node, a plain function or a LangChain tool.
             NodeConfigError: A model has no such field.
         """
-        plain = super()._plain_fields(cls, fields, entry)
-        if cls is None or cls.spec.category not in _OWN_CATEGORIES:
-            return plain
         if builtin_type(cls) == "chat model":
             plain |= {
                 name: json_text(plain[name]) for name in {"headers", "options"} & plain.keys()

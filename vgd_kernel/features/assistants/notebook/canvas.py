@@ -112,9 +112,7 @@ def _proposed(draft: Draft) -> dict[str, Any]:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the requests, and show a proposal that was made before the canvas opened."""
+    """Add the requests of the Assistant panel."""
     assistant = AssistantBackend(backend.flow)
     names = ("models", "start", "poll", "cancel", "read", "edit", "proposal", "decided")
     backend.questions.add({f"assistant.{name}": getattr(assistant, name) for name in names})
-    if backend.flow._proposal is not None:
-        backend.post({"kind": "proposal", "id": backend.flow._proposal._id})

@@ -157,5 +157,6 @@ class FlowAssistant(BaseFlow):
 
     def _show_proposal(self, proposal: Proposal | None) -> None:
         self._proposal = proposal
+        self._proposal_id = proposal._id if proposal else ""
         if self._backend is not None:
-            self._backend.post({"kind": "proposal", "id": proposal._id if proposal else ""})
+            self._backend.post({"kind": "proposal", "id": self._proposal_id})

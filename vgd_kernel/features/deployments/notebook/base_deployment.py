@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Self
 
 from vgd_kernel.cli.options import read_labels
 from vgd_kernel.cli.progress import Progress
-from vgd_kernel.feature import extended
+from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.features.deployments.cli.formatting import follow, url_lines
 from vgd_kernel.features.deployments.notebook.displays import History, Promotion, draw, part_name
 from vgd_kernel.features.deployments.planner import WORKERS_START
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedRun
     from vgd_kernel.services.client import Client
 else:
-    ExtendedRun = extended(BaseRun, "notebook.run_methods")
+    ExtendedRun = BaseRun
 
 logger = logging.getLogger(__name__)
 
@@ -50,6 +50,7 @@ _TABLE = {"type", "columns", "data", "rows"}
 _CUT = {"type", "bytes", "start"}
 
 
+@with_feature_methods(BaseRun, "notebook.run_methods")
 class BaseDeployment(ExtendedRun):
     """The core methods of `Deployment`."""
 

@@ -4,18 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from vgd_kernel.feature import extended
+from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.features.deployments.notebook.base_deployment import BaseDeployment
 from vgd_kernel.notebook.server import connect
 
 if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedDeployment
-
-
 else:
-    ExtendedDeployment = extended(BaseDeployment, "notebook.deployment_methods")
+    ExtendedDeployment = BaseDeployment
 
 
+@with_feature_methods(BaseDeployment, "notebook.deployment_methods")
 class Deployment(ExtendedDeployment):
     """A deployed flow, which the platform keeps running.
 

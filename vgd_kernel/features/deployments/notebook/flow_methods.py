@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -14,10 +15,10 @@ from vgd_kernel.features.deployments.notebook.portable import portable
 from vgd_kernel.features.deployments.rollouts import DEFAULT_ROLLOUT
 from vgd_kernel.features.deployments.rollouts.model import Rollout
 from vgd_kernel.model.checks.validation import refuse
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.notebook.drawn.notebook import notebook_elsewhere, this_notebook
-from vgd_kernel.notebook.server import connect
+from vgd_kernel.notebook.server import connect, known_server
 from vgd_kernel.notebook.server_software import check_server
 from vgd_kernel.toolkit.runtime.context_stores import REPLICATED, is_declared
 from vgd_kernel.toolkit.units.times import Duration, to_seconds
@@ -203,6 +204,13 @@ class FlowDeployments(BaseFlow):
             if deployed.get("warnings"):
                 self._backend.notify("warn", " ".join(deployed["warnings"]))
         return name
+
+    def _send_secrets_to_space(self, file: Path) -> None:
+        from vgd_kernel.features.deployments.own_secrets import send_own_secrets
+
+        if server := known_server():
+            with contextlib.suppress(VgdError):
+                send_own_secrets(server, file)
 
     def _origin(self) -> dict[str, Path | None]:
         """Return the ``source`` and ``folder`` of a deployment, with the folder that a run has."""

@@ -38,6 +38,7 @@ from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.system.tasks import TaskSet, awake_timeout
 from vgd_kernel.toolkit.net.http import HttpServer
 from vgd_kernel.toolkit.python.environment import PythonEnvironments
+from vgd_kernel.toolkit.runtime.service_lookup import find_service
 from vgd_kernel.toolkit.security.confinement import TRUSTED, Policy
 from vgd_kernel.toolkit.security.redaction import conceal
 
@@ -114,7 +115,7 @@ class FlowHost:
         self._locks: defaultdict[str, asyncio.Lock] = defaultdict(asyncio.Lock)
 
     def service(self, protocol: type) -> Any:
-        return self._services[protocol]
+        return find_service(self._services, protocol)
 
     def hosted(self) -> list[dict[str, Any]]:
         """Return the name, epoch, revision and problems of each running flow."""

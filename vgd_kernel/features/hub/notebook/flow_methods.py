@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import contextlib
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.jobs.notebook.flow_methods import FlowJobs
-from vgd_kernel.model.errors import VgdError
-from vgd_kernel.notebook.server import connect, known_server
+from vgd_kernel.notebook.server import connect
 from vgd_kernel.services.server_discovery import path_on_server
-from vgd_kernel.settings import whole_environment
 
 if TYPE_CHECKING:
     from vgd_kernel.features.hub.notebook.sharing import Shares
@@ -34,15 +31,6 @@ class FlowSharing(FlowJobs):
         file = self._save_own_file()
         path = path_on_server(file.resolve(), connect().url)
         return share_item(connect(), "flow", path, to, may)
-
-    def save(self, path: str | Path | None = None) -> Path:
-        file = super().save(path)
-        if whole_environment().get("VGD_HUB_SERVICE") and (server := known_server()):
-            from vgd_kernel.features.deployments.own_secrets import send_own_secrets
-
-            with contextlib.suppress(VgdError):  # for the jobs that run the file in the space
-                send_own_secrets(server, file)
-        return file
 
     def unshare(self, to: str = "") -> None:
         """Revoke access to the flow's file for a user, a group or everyone."""

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.cli.terminal import say
-from vgd_kernel.feature import extended
+from vgd_kernel.feature_methods import with_feature_methods
 from vgd_kernel.features.jobs.client import job_target
 from vgd_kernel.features.jobs.model import JobPlan
 from vgd_kernel.features.jobs.notebook.base_job import BaseJob, show_warnings
@@ -25,12 +25,11 @@ from vgd_kernel.toolkit.units.times import to_number
 
 if TYPE_CHECKING:
     from vgd_kernel.assembled import ExtendedJob
-
-
 else:
-    ExtendedJob = extended(BaseJob, "notebook.job_methods")
+    ExtendedJob = BaseJob
 
 
+@with_feature_methods(BaseJob, "notebook.job_methods")
 class Job(ExtendedJob):
     """A notebook or a flow that runs on a schedule.
 

@@ -35,6 +35,7 @@ from vgd_kernel.services.confinement.entries import asked_by
 from vgd_kernel.services.inspection.questions import Ask
 from vgd_kernel.toolkit.runtime.folders import absolute_file, file_locator, folder_of
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
+from vgd_kernel.toolkit.runtime.service_lookup import service_finder
 from vgd_kernel.toolkit.security.confinement import Sandboxes
 from vgd_kernel.toolkit.values.serialize import to_jsonable
 
@@ -109,7 +110,7 @@ class TablePreviews:
         Args:
             before: The step's entry before its edit.
         """
-        service = self._services().__getitem__
+        service = service_finder(self._services())
 
         def input_columns(entry: Mapping[str, Any]) -> dict[str, list[str]]:
             tables = self._answer(flow, entry, "", (), service).get("inputs", {})
@@ -137,7 +138,7 @@ class TablePreviews:
             visit: Identifies the editing session; upstream results are cached within it.
             addresses: URLs that may be read.
         """
-        service = self._services().__getitem__
+        service = service_finder(self._services())
         answer = folder_of(service).wrap(self._answer)
         return await asyncio.to_thread(answer, flow, entry, visit, addresses, service)
 

@@ -47,4 +47,4 @@ class FlowScripts(BaseFlow):
             except FlowError:
                 if style == "pandas":
                     raise
-        return super().to_python()
+        return BaseFlow.to_python(self)

@@ -7,7 +7,7 @@ from vgd_kernel.model.document.history_limits import history_setting, read_limit
 from vgd_kernel.model.errors import FlowError, Problem
 
 
-def check(view: View) -> Iterator[Problem]:
+def check_history(view: View) -> Iterator[Problem]:
     """Yield a warning for each tab whose setting cannot be used."""
     for entry in view.document:
         if (setting := history_setting(entry)) is not None:
