@@ -12,6 +12,7 @@ which finds the worker. An offer serves any ``Toolbox`` (`vgd_kernel.toolkit.llm
 - `calling`: one client for each protocol.
 - `offering`: the servers. `offering.access_control` checks tokens, origins and rates for all
   protocols, and `offering.calls` holds the open calls and their **timeout**.
+- `routes`: the server's proxy to the offers of deployments.
 """
 
 from vgd_kernel.feature import Feature
