@@ -14,7 +14,9 @@ from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.catalog.npm_packages import package_of
 from vgd_kernel.model.catalog.type_names import package_name
 from vgd_kernel.model.checks.connections import stale_links
-from vgd_kernel.model.errors import Problem, group_by_package
+from vgd_kernel.model.document.expand import expand
+from vgd_kernel.model.document.wiring import wires_of
+from vgd_kernel.model.errors import NodeConfigError, Problem, group_by_package
 from vgd_kernel.model.registry import Registry, entry_name
 
 NAME = "check"
@@ -43,7 +45,11 @@ def run(arguments: argparse.Namespace) -> int:
             print(json.dumps(problem.to_json(), ensure_ascii=False))
         else:
             say(f"{arguments.file}: {problem.severity}: {problem}")
-    notes = [*_name_notes(document, registry), *_link_notes(document)]
+    notes = [
+        *_name_notes(document, registry),
+        *_link_notes(document),
+        *_branch_notes(document, registry),
+    ]
     for note in (*notes, *differences, *_engine_notes(document, registry)):
         say(f"{arguments.file}: note: {note}", error=arguments.json)
     if not arguments.json:
@@ -86,6 +92,28 @@ def _link_notes(document: FlowDocument) -> Iterator[str]:
             f'The link out node "{entry_name(document.entry(id))}" works, and ignores its stale '
             f"link IDs: {', '.join(links)}."
         )
+
+
+def _branch_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:
+    """Yield a note for each node with unwired branches, such as the categories of *classify*.
+
+    It is no warning, because dropping a category such as spam may be the purpose.
+    """
+    flow = expand(document)
+    for entry in flow.nodes.values():
+        cls = registry.get(entry["type"])
+        if cls is None or not hasattr(cls, "branch_names") or flow.is_node_disabled(entry):
+            continue
+        try:
+            names = getattr(cls.parse(entry), "branch_names", ())
+        except NodeConfigError:  # it is among the problems
+            continue
+        wired = {port for port, _ in wires_of(entry)}
+        if unwired := [name for port, name in enumerate(names) if port not in wired]:
+            yield (
+                f'The node "{entry_name(entry)}" drops the messages on its unwired outputs: '
+                f"{', '.join(unwired)}."
+            )
 
 
 def _engine_notes(document: FlowDocument, registry: Registry) -> Iterator[str]:

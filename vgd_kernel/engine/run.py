@@ -34,6 +34,7 @@ from vgd_kernel.engine.delivery.lineage import Ancestor, Lineage
 from vgd_kernel.engine.delivery.links import Answer, Links
 from vgd_kernel.engine.delivery.running_node import RunningNode, Tap
 from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.message_ends import MessageEnds
 from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.folder import RunFolder
@@ -666,6 +667,11 @@ class Run:
     def load_packages(self) -> None:
         """Load the `PreloadedPackages` that have been installed since the last deployment."""
         self._starter.hosts.changed()
+
+    @property
+    def message_ends(self) -> MessageEnds:
+        """The tracker that notifies a caller when its message leaves by an unwired output."""
+        return self._components.message_ends
 
     def obstacle(
         self, node_id: str, is_end: diagnosis.IsEnd, *, is_certain: bool = True

@@ -15,6 +15,7 @@ from collections.abc import (
     Sequence,
 )
 from concurrent.futures import Future
+from functools import partial
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run
@@ -104,7 +105,10 @@ class Calls:
         self._open[id], unclaimed = answer, self._unclaimed
         unfollow = self._run.shared_state.follow(id, follower) if follower else None
         watching, unmatched = None, self._unmatched
+        ends = self._run.message_ends
         try:
+            if ends.may_end(target["id"]):
+                ends.follow(id, target["id"], partial(_fail_unanswered, answer), output=end or "")
             self._run.inject(target["id"], sent)
             if fault := self._run.obstacle(target["id"], is_end, is_certain=False):
                 watching = asyncio.ensure_future(self._fail_when_idle(answer, fault))
@@ -137,6 +141,7 @@ class Calls:
                 + (f" {cause}" if cause else "")
             ) from None
         finally:
+            ends.forget(id)
             self._open.pop(id, None)
             self._skipped.pop(id, None)
             if failing := self._failing.pop(id, None):
@@ -151,8 +156,8 @@ class Calls:
     async def _fail_when_idle(self, answer: asyncio.Future[Message], fault: Fault | str) -> None:
         """End a call whose message may have been lost, unless another branch still responds."""
         await self._run.idle()
-        if not answer.done() and not self._run.shared_state.open_questions():
-            answer.set_exception(CallError(f"The call received no response. {fault}"))
+        if not self._run.shared_state.open_questions():
+            _fail_unanswered(answer, fault)
 
     def stop(self) -> None:
         """Fail all pending and future calls, because the flow is stopping."""
@@ -295,6 +300,11 @@ class Calls:
                 if event.msgid not in self._failing:
                     failing = self._fail_when_idle(answer, errors[0])
                     self._failing[event.msgid] = asyncio.ensure_future(failing)
+
+
+def _fail_unanswered(answer: asyncio.Future[Message], cause: Fault | str) -> None:
+    if not answer.done():
+        answer.set_exception(CallError(f"The call received no response. {cause}"))
 
 
 def _error_of(texts: Sequence[str]) -> CallError:

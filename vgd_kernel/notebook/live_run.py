@@ -397,7 +397,8 @@ class LiveRun(ExtendedRun):
             timeout_s: The timeout in seconds.
 
         Raises:
-            CallError: The call timed out, or a node raised an uncaught error.
+            CallError: The call timed out, a node raised an uncaught error, or the message left by
+                an unwired output.
             UnknownNodeError: The input or output node is ambiguous.
         """
         timeout_s = to_seconds(timeout_s)

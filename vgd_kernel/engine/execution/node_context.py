@@ -438,6 +438,11 @@ class NodeContext(CooperationMixin):
         self._components.reports.uncaught.append(call)
         self.on_close(lambda: self._components.reports.uncaught.remove(call))
 
+    def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
+        ends = self._components.message_ends
+        if ends.may_end(self.id, is_request=True):
+            ends.follow(msg["_msgid"], self.id, partial(call, dict(msg)))
+
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
         """Subscribe to the run's errors after which a link call can no longer return."""
 

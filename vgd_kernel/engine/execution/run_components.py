@@ -15,6 +15,7 @@ from vgd_kernel.engine.delivery.limits import Limits
 from vgd_kernel.engine.delivery.lineage import Ancestor
 from vgd_kernel.engine.delivery.links import Links
 from vgd_kernel.engine.delivery.running_node import RunningNode
+from vgd_kernel.engine.execution.message_ends import MessageEnds
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.planning.compile import Plan, Readers
 from vgd_kernel.engine.planning.switch_shortcuts import OrderAnalysis
@@ -51,6 +52,7 @@ class RunComponents:
         closers: The close handlers of nodes, in order of registration.
         run_closers: Close handlers that outlast deployments, and run when the run stops.
         custody: Tracks the messages whose sources expect an acknowledgement.
+        message_ends: Follows the messages for which a caller waits.
         when_started: Makes a call for a node once Node-RED's runtime has started its nodes.
         stream_observers: The stream observer of each message, by message ID.
         hooks_need_payloads: Returns whether any hook may read payloads.
@@ -84,6 +86,7 @@ class RunComponents:
     closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     run_closers: list[tuple[RunningNode, Closer]] = field(default_factory=list)
     custody: Custody = field(init=False)
+    message_ends: MessageEnds = field(init=False)
     when_started: Callable[[RunningNode, Callable[[], object]], None] = field(init=False)
     shared_state: SharedRunState = field(default_factory=SharedRunState)
     stream_observers: dict[str, StreamObserver] = field(default_factory=dict)

@@ -235,6 +235,9 @@ class CooperationMixin:
         """Report that this node does not work."""
         self.commons.readiness.fault(self._ctx.id, cause)
 
+    def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
+        """Do nothing: without an engine there are no wires."""
+
     def obstacle(self, is_end: Callable[[Mapping[str, Any]], bool]) -> Fault | None:
         """Return None: without an engine no node is left out."""
         return None

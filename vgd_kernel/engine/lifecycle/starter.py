@@ -25,6 +25,7 @@ from vgd_kernel.engine.execution.handler_wrappers import (
     tapped,
 )
 from vgd_kernel.engine.execution.hosts import Hosts
+from vgd_kernel.engine.execution.message_ends import MessageEnds
 from vgd_kernel.engine.execution.node_context import NodeContext
 from vgd_kernel.engine.execution.retries import Retries
 from vgd_kernel.engine.execution.run_components import RunComponents
@@ -123,6 +124,7 @@ class Starter:
         self._components = components
         self._scheduler = scheduler
         self.hosts = Hosts(components, registry, lambda: self.hooked, self._python_target)
+        components.message_ends = MessageEnds(components, lambda: self.hosts.islands.hosted)
         self._services: Any = components.services
         self._policy_basis: object = None
         self._policy = TRUSTED
@@ -269,6 +271,7 @@ class Starter:
         self._share(node)
         if self.hooked:
             self._interception.connect(node)
+        self._components.message_ends.connected(node)
         for call in self.on_connected:
             call(node)
 

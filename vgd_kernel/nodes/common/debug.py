@@ -88,6 +88,7 @@ class Debug(Node):
         ),
         marks=(Label(" ⇲", {"console": [True, "true"]}),),
     )
+    passes_once: ClassVar[bool] = True
     shows_empty_name: ClassVar[bool] = True
     only_reads: ClassVar[bool] = True
 

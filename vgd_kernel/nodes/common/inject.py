@@ -145,6 +145,7 @@ class Inject(Node):
         ),
         marks=(Label(" ↻{repeat:0}"), Label(" ↻{crontab:0}"), Label(" ¹", {"once": [True]})),
     )
+    passes_once: ClassVar[bool] = True
 
     absent: ClassVar[Mapping[str, Any]] = {"payloadType": ""}
     merges_sent_properties: ClassVar[bool] = True

@@ -50,6 +50,10 @@ class LinkOut(Node):
         """False in return mode, which depends on the caller."""
         return self.mode == "link"
 
+    @property
+    def passes_once(self) -> bool:
+        return self.mode == "link"
+
     def start(self, ctx: Context) -> Receive:
         """Forward messages. The engine has already turned the links into wires."""
         if self.mode == "link":

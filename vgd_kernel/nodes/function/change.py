@@ -227,6 +227,12 @@ class Change(Node):
     def starts_late(self) -> bool:
         return all(rule.is_plain() for rule in self.rules)
 
+    @property
+    def passes_once(self) -> bool:
+        """False if a rule writes to a context, from where another node could respond."""
+        targets = {rule.tot if rule.t == "move" else rule.pt for rule in self.rules}
+        return targets <= {"msg"}
+
     def start(self, ctx: Context) -> Receive | None:
         """Compile every rule into steps; the common single step has no loop."""
         constant = constant_of(self.rules[0]) if len(self.rules) == 1 else None

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Mapping
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
@@ -53,6 +53,7 @@ class Range(Node):
         },
         labels=(Label("{minout} - {maxout}"),),
     )
+    passes_once: ClassVar[bool] = True
 
     action: Literal["scale", "clamp", "roll", "drop"] = Field(default="scale", title="Action")
     minin: NumberText = text_field("", title="Input from")

@@ -296,6 +296,10 @@ class Switch(Node):
         """Whether no message waits for the rest of its sequence, and none gets new parts."""
         return not (self.repair or any(rule.t == "tail" for rule in self.rules))
 
+    @cached_property
+    def passes_once(self) -> bool:
+        return self.only_reads
+
     def start(self, ctx: Context) -> Receive | None:
         """Compile the rules, and choose the fastest handler that supports them."""
         try:

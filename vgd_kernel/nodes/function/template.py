@@ -138,6 +138,10 @@ class Template(Node):
     def starts_late(self) -> bool:
         return True
 
+    @property
+    def passes_once(self) -> bool:
+        return self.fieldType == "msg"
+
     def start(self, ctx: Context) -> Receive:
         read, put, send = self._reader(ctx), self._putter(ctx), ctx.send
         own = self.template != ""

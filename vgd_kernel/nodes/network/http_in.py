@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
-from typing import Any, Literal
+from contextlib import suppress
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
-from vgd_kernel.model import ByField, Context, Label, Node, NodeSpec, text_field
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model import ByField, Context, Label, Message, Node, NodeSpec, text_field
+from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.model.fields import Flag, Text
 from vgd_kernel.model.form import hint
 from vgd_kernel.model.node import hidden_field
@@ -73,6 +74,7 @@ class HttpIn(Node):
         },
         labels=(Label("[{method}] {url}"),),
     )
+    passes_once: ClassVar[bool] = True
 
     method: Literal["get", "post", "put", "delete", "patch"] = Field(default="get", title="Method")
     url: Text = text_field("", title="URL", description="For example, /things/:id.")
@@ -93,12 +95,18 @@ class HttpIn(Node):
             ctx.report_fault("it has no URL. Enter the path to listen on.")
             return
         send, body = ctx.send, self.method != "get"
+        on_request_end = platform(ctx).on_request_end
 
         def warn(text: str) -> None:
             ctx.log(text, level="warn")
 
         def count_status(status: int) -> None:
             platform(ctx).count(status_counts(status))
+
+        def end_request(msg: Message, reason: str) -> None:
+            warn(f"A request received no response from the flow. {reason}")
+            with suppress(ThrownError):  # the request has timed out
+                msg["res"].answer(500, [], b"the flow ended without a response; see the flow's log")
 
         def handle(request: HttpRequest, response: HttpResponse) -> None:
             if not ctx.has_room:
@@ -114,6 +122,7 @@ class HttpIn(Node):
                 msg["payload"] = request.get("body", "")
             else:
                 msg["payload"] = request["query"]
+            on_request_end(msg, end_request)
             send(msg)
 
         url = self.url if self.url[0] == "/" else "/" + self.url

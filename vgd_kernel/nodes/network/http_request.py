@@ -7,7 +7,7 @@ import ssl
 from base64 import b64encode
 from collections.abc import Mapping
 from dataclasses import replace
-from typing import Any, Literal
+from typing import Any, ClassVar, Literal
 from urllib.parse import unquote, urlsplit
 
 from pydantic import Field
@@ -143,6 +143,7 @@ class HttpRequestNode(NodeWithCredentials):
             "senderr": hint(section="More"),
         },
     )
+    passes_once: ClassVar[bool] = True
 
     method: Literal["GET", "POST", "PUT", "DELETE", "PATCH", "HEAD", "OPTIONS", "use"] = Field(
         default="GET", title="Method", description='"use" takes the method from msg.method.'

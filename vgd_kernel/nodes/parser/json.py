@@ -64,6 +64,7 @@ class Json(Node):
             "pretty": hint(when={"action": ["", "str"]}),
         },
     )
+    passes_once: ClassVar[bool] = True
     always_returns: ClassVar[bool] = True
 
     property: PathText = text_field("payload", title="Property")

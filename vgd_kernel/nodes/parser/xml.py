@@ -76,6 +76,7 @@ class Xml(Node):
         tags=("parse", "text", "convert"),
         form={"property": hint("Property msg.")},
     )
+    passes_once: ClassVar[bool] = True
     always_returns: ClassVar[bool] = True
 
     defers_done: ClassVar[bool] = True

@@ -36,6 +36,7 @@ class Yaml(Node):
         tags=("parse", "text", "convert"),
         form={"property": hint("Property msg.")},
     )
+    passes_once: ClassVar[bool] = True
     always_returns: ClassVar[bool] = True
 
     property: PathText = text_field("payload", title="Property")

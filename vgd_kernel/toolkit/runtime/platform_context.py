@@ -206,6 +206,12 @@ class PlatformContext(Context, Protocol):
     def on_uncaught(self, call: Callable[[str, Message], None]) -> None:
         """Register a callback for ``(text, message)`` of the run's uncaught errors."""
 
+    def on_request_end(self, msg: Message, call: Callable[[Message, str], None]) -> None:
+        """Call back with ``(message, reason)`` if a request's message ends at an unwired output.
+
+        Call this before sending the message.
+        """
+
     def on_unanswered(self, call: Callable[[str, Message], None]) -> None:
         """Like `on_uncaught`, plus caught errors if no catch node leads to a return."""
 

@@ -5,7 +5,9 @@ from __future__ import annotations
 import pytest
 from model_flows import ModelFlow
 
-from vgd_kernel.model.errors import NodeConfigError
+from vgd_kernel import Flow
+from vgd_kernel.cli.main import main
+from vgd_kernel.model.errors import CallError, NodeConfigError
 
 CATEGORIES = [{"name": "billing", "description": "invoices"}, {"name": "repair"}, "other"]
 
@@ -25,3 +27,15 @@ def test_a_message_leaves_unchanged_by_the_output_of_its_category(server):
 def test_categories_that_cannot_be_told_apart_are_a_finding(names):
     with pytest.raises(NodeConfigError, match="with unique names"):
         ModelFlow("", "classify", categories=[{"name": name} for name in names])
+
+
+def test_unwired_categories_end_a_call_and_are_noted(server, tmp_path, capsys):
+    flow = Flow()
+    model = flow.chat_model(provider="llamacpp", url=server.url, model="small")
+    flow.inject().classify(["billing", "repair", "other"], model=model).debug()
+    server.script('{"category": "repair"}')
+    with pytest.raises(CallError, match='by the output "repair", which is not wired'):
+        flow.call("The pump leaks")
+    flow.save(tmp_path / "a.flow.json")
+    assert main(["check", "--strict", str(tmp_path / "a.flow.json")]) == 0
+    assert "unwired outputs: repair, other." in capsys.readouterr().out

@@ -69,6 +69,10 @@ class Chat(Node):
     memory: int = shared.memory_field()
     in_order: bool = shared.in_order_field(default=False)
 
+    @property
+    def passes_once(self) -> bool:
+        return not self.stream
+
     def start(self, ctx: Context) -> Receive:
         client, sessions = model_client(ctx, self.model), Sessions(ctx, self.memory)
 

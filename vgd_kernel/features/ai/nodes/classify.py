@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Self
+from typing import ClassVar, Self
 
 from pydantic import Field
 
@@ -51,6 +51,7 @@ class Classify(Node):
         tags=("llm", "route", "label", "intent", "sentiment", "openai", "text classifier"),
         form={"model": hint("", ""), "categories": hint(), "system": hint(), **IN_ORDER_FORM},
     )
+    passes_once: ClassVar[bool] = True
 
     model: str = shared.model_field()
     categories: list[Category] = Field(
@@ -69,6 +70,11 @@ class Classify(Node):
         if len(names) < 2 or not all(names) or len(set(names)) < len(names):
             raise ValueError("two or more categories with unique names")
         return names
+
+    @property
+    def branch_names(self) -> list[str]:
+        """The category of each output, for messages about unwired ones."""
+        return [category.name for category in self.categories]
 
     def start(self, ctx: Context) -> Receive:
         client = model_client(ctx, self.model)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
@@ -34,6 +34,7 @@ class Prompt(Node):
         keeps=True,
         tags=("llm", "template", "system", "mustache"),
     )
+    passes_once: ClassVar[bool] = True
 
     template: str = code_field("{{payload}}", title="Question", language="mustache")
     system: str = code_field(title="Instructions", language="mustache")

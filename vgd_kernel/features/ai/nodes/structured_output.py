@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Any, Self
+from typing import Any, ClassVar, Self
 
 from pydantic import Field
 
@@ -61,6 +61,7 @@ class StructuredOutput(Node):
             **IN_ORDER_FORM,
         },
     )
+    passes_once: ClassVar[bool] = True
 
     model: str = shared.model_field()
     system: str = shared.system_field()

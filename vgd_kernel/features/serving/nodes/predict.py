@@ -74,6 +74,7 @@ class Predict(NodeWithCredentials):
             "url": hint(when={"run_in": ["service"]}),
         },
     )
+    passes_once: ClassVar[bool] = True
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
 
     model: Text = text_field("", title="Model", description="The name shown by `vgd model list`.")
