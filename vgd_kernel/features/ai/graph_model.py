@@ -177,3 +177,9 @@ def side_entrances(flow: Expanded) -> Iterator[Problem]:
                         ),
                         code="unreachable",
                     )
+
+
+def graph_file(address: str) -> str:
+    """Return the file of an address such as ``./graph.py:graph``; empty for ``module:graph``."""
+    location = address.rpartition(":")[0]
+    return location if location.endswith(".py") else ""

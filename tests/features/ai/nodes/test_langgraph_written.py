@@ -89,6 +89,18 @@ def test_an_importable_graph_asks_and_goes_on_in_other_runs(tmp_path, monkeypatc
     assert order(flow, tmp_path) == PAID
 
 
+@pytest.mark.parametrize(
+    ("file", "prices"), [("./graph.py", "prices"), ("src/my-agent/graph.py", ".prices")]
+)
+def test_a_graph_is_named_by_its_file_as_in_langgraph_json(file, prices, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    path = tmp_path / file
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.write_text(ORDER.replace("PRICE = 3", f"from {prices} import PRICE"))
+    path.with_name("prices.py").write_text("PRICE = 3")
+    assert order(around("langgraph", graph=f"{file}:graph"), tmp_path) == PAID
+
+
 def test_a_graph_of_a_cell_takes_its_code_along(tmp_path, monkeypatch):
     file = tmp_path / "cell.py"
     file.write_text(ORDER + "unused = object()\n")

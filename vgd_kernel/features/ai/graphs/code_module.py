@@ -11,6 +11,8 @@ import linecache
 import secrets
 import sys
 from collections.abc import Callable
+from importlib.util import decode_source
+from pathlib import Path
 from types import ModuleType
 from typing import Any
 
@@ -33,10 +35,20 @@ def new_module(code: str) -> ModuleType:
 def execute(code: str, module: ModuleType) -> Any:
     """Run code in a module, and return the module."""
     vars(module).update(current.folder.python_names())
-    file = f"<node {module.__name__}>"
+    file = getattr(module, "__file__", f"<node {module.__name__}>")
     linecache.cache[file] = (len(code), None, code.splitlines(keepends=True), file)
     exec(compile(code, file, "exec", dont_inherit=True), vars(module))  # noqa: S102 - its purpose
     return module
+
+
+def execute_file(name: str, module: ModuleType) -> Any:
+    """Run a file in a module, and return the module. The path starts at the flow's folder."""
+    file = Path(current.folder.locate(name)).resolve()
+    folder = current.folder.path.resolve()
+    module.__file__ = str(file)
+    if file.is_relative_to(folder):  # for its relative imports
+        module.__package__ = ".".join(file.parent.relative_to(folder).parts)
+    return execute(decode_source(file.read_bytes()), module)
 
 
 class CodeSerializer(JsonPlusSerializer):

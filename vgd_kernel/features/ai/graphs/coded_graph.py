@@ -20,6 +20,7 @@ from contextlib import (
 )
 from functools import partial
 from itertools import chain, count
+from operator import attrgetter
 from types import ModuleType
 from typing import Any
 
@@ -35,9 +36,9 @@ from pydantic import BaseModel
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.features.ai.attachments import JUST_ATTACHED, attachment_turns
 from vgd_kernel.features.ai.chat_models import ModelError, Turn
-from vgd_kernel.features.ai.graph_model import GraphSettings, reserved_keys
+from vgd_kernel.features.ai.graph_model import GraphSettings, graph_file, reserved_keys
 from vgd_kernel.features.ai.graphs.approvals import as_approval
-from vgd_kernel.features.ai.graphs.code_module import execute
+from vgd_kernel.features.ai.graphs.code_module import execute, execute_file
 from vgd_kernel.features.ai.graphs.records import Records
 from vgd_kernel.features.ai.graphs.saver import JournalSaver
 from vgd_kernel.features.ai.graphs.usage_meter import CUT_CALL, UsageMeter, current_meter
@@ -94,12 +95,12 @@ async def load_graph(settings: GraphSettings, module: ModuleType) -> Graph | Fac
     """
 
     def load() -> Any:
-        is_imported = settings.source == "import"
-        return (
-            pkgutil.resolve_name(settings.graph)
-            if is_imported
-            else execute(settings.code, module).graph
-        )
+        if settings.source != "import":
+            return execute(settings.code, module).graph
+        if file := graph_file(settings.graph):
+            name = settings.graph.rpartition(":")[2]
+            return attrgetter(name)(execute_file(file, module))
+        return pkgutil.resolve_name(settings.graph)
 
     with _loading(settings):
         value = source = await asyncio.to_thread(load)
@@ -155,7 +156,8 @@ def _loading(settings: GraphSettings) -> Iterator[None]:
         where = settings.graph if settings.source == "import" else "the code"
         raise FlowError(
             f"Could not load a graph from {where}: {error_text(error)}. Use an importable module, "
-            "or code that assigns a variable named graph. A factory can take only config."
+            "a file as in ./graph.py:graph, or code that assigns a variable named graph. "
+            "A factory can take only config."
         ) from error
 
 

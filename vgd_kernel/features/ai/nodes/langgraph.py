@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any, ClassVar, Literal
 
 from pydantic import Field, model_validator
@@ -13,6 +13,7 @@ from vgd_kernel.features.ai.graph_model import (
     GraphSettings,
     Source,
     cut_wires,
+    graph_file,
     reserved_keys,
     source_of,
 )
@@ -21,6 +22,7 @@ from vgd_kernel.model import Context, Label, NodeSpec, Receive, code_field, text
 from vgd_kernel.model.document.expand import Expanded
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
+from vgd_kernel.toolkit.runtime.folders import Input
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 
 _FORM = {
@@ -52,10 +54,10 @@ class LangGraph(NodeWithCredentials):
     parallel branches meet, the step waits for all and gets one message with the changes of each;
     `msg.branches` has their payloads by node name. A *join* node gets them one by one.
 
-    **Imported or written**: `package.module:name`, or code that sets `graph`, gives a StateGraph, a
-    compiled graph or a function (also `async`) that returns one. `payload` is its input and becomes
-    its final state. A string becomes a user's turn in `messages`, after `msg.system` and, in a new
-    thread, `msg.history`; the last turn is the answer.
+    **Imported or written**: `package.module:name`, `./file.py:name`, or code that sets `graph`,
+    gives a StateGraph, a compiled graph or a function (also `async`) that returns one. `payload` is
+    its input and becomes its final state. A string becomes a user's turn in `messages`, after
+    `msg.system` and, in a new thread, `msg.history`; the last turn is the answer.
     `msg.context` and `msg.configurable` extend the fields of the same names. A graph without a
     store gets one that is saved with the checkpoints. You can edit the code while threads wait.
     Its LangChain models are counted in `msg.usage` and limited by the flow's budgets; a *chat
@@ -90,7 +92,9 @@ class LangGraph(NodeWithCredentials):
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"token": "password"}
 
     source: Source = Field(default="drawn", title="Graph source")
-    graph: str = text_field(title="Object", description="For example, my_package.agents:graph.")
+    graph: str = text_field(
+        title="Object", description="For example, my_package.agents:graph or ./graph.py:graph."
+    )
     code: str = code_field(
         title="Code", language="python", description="Must assign a variable named graph."
     )
@@ -131,7 +135,9 @@ class LangGraph(NodeWithCredentials):
         if keys := reserved_keys(self.configurable):
             raise ValueError(f"configurable: Cannot set {keys}. Use msg.thread to select a thread.")
         if self.source == "import" and not all(self.graph.partition(":")):
-            raise ValueError(f"graph: Got {self.graph!r}; expected package.module:name.")
+            raise ValueError(
+                f"graph: Got {self.graph!r}; expected package.module:name or ./file.py:name."
+            )
         if self.source == "code":
             try:
                 compile(self.code, "<node>", "exec", dont_inherit=True)
@@ -146,6 +152,10 @@ class LangGraph(NodeWithCredentials):
     @property
     def _is_written(self) -> bool:
         return self.source != "drawn"
+
+    def input_files(self) -> Iterable[Input]:
+        file = graph_file(self.graph)
+        return [Input(file)] if file and self.source == "import" else []
 
     def start(self, ctx: Context) -> Receive:
         """Restore stored threads and return the handler."""
