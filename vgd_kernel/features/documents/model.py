@@ -185,6 +185,10 @@ class Vectors(Embedders, Protocol):
         """Return a cross-encoder by its name on Hugging Face or its folder."""
 
 
+NO_EXTENSION = "it has no extension. To read it as text, add its name to Files"
+"""The reason to skip a file such as LICENSE, which is rarely a document."""
+
+
 class Listing(NamedTuple):
     """The entries at or below a path; a source in neither `files` nor `others` was removed.
 

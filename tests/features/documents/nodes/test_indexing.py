@@ -127,6 +127,16 @@ def test_gaps_and_unknown_files_reach_the_status_the_log_and_the_message(folder,
     assert "4 read, 1 skipped, 1 incomplete" in status
 
 
+def test_files_without_an_extension_share_one_note(folder, chain):
+    for name in ("LICENSE", "Makefile", "office/LICENSE"):
+        (folder / name).write_text("text")
+    with chain(("load", {"path": "docs"}), "vector store").run() as run:
+        assert len(run.call()["payload"]["skipped"]) == 3
+    (note,) = run.logs()
+    assert note.level == "info"
+    assert "without an extension: LICENSE, Makefile." in note.text
+
+
 @pytest.mark.parametrize("edge", ["", "|"])
 def test_a_table_keeps_its_header_in_every_passage(edge):
     lines = ["part | price", "--- | ---", *(f"seal {n} | {n}" for n in range(40))]

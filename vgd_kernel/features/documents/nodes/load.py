@@ -7,6 +7,7 @@ import hashlib
 import os
 import posixpath
 import sys
+import textwrap
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
@@ -16,7 +17,7 @@ from urllib.parse import urlsplit
 
 from pydantic import Field
 
-from vgd_kernel.features.documents.model import Document, DocumentReader
+from vgd_kernel.features.documents.model import NO_EXTENSION, Document, DocumentReader
 from vgd_kernel.features.documents.nodes._library import workplace
 from vgd_kernel.features.documents.nodes._specs import COLOR, unread_status
 from vgd_kernel.model import Context, Label, Message, Node, NodeSpec, Receive, clone, text_field
@@ -58,8 +59,8 @@ class Load(Node):
     strings, so dates must be Excel's or ISO's (2026-03-01).
 
     A folder is read with its subfolders, without hidden files. A file in it that cannot be read or
-    has no text is skipped with a warning. The limits are 100 MB per file and 100,000 files per
-    folder.
+    has no text is skipped with a warning, and files without an extension with one note. The limits
+    are 100 MB per file and 100,000 files per folder.
     """
 
     spec = NodeSpec(
@@ -137,6 +138,8 @@ class Plan(NamedTuple):
     skipped: Mapping[str, str] = {}
     on_disk: Mapping[str, Any] = {}
     """Lets a store distinguish removed files from those that were not read."""
+    without_extension: frozenset[str] = frozenset()
+    """The skipped sources that get one note instead of warnings."""
 
 
 class LoadHandler:
@@ -167,7 +170,7 @@ class LoadHandler:
         id, sources = ctx.new_id(), []
         skipped, read = dict(plan.skipped), 0
         gaps: dict[str, list[str]] = {}
-        self._warn_of_unopened(list(skipped.values()), msg)
+        self._log_unopened(plan, msg)
         documents: list[Document] = []
         sent = 0
 
@@ -231,7 +234,17 @@ class LoadHandler:
         finally:
             ended.set()
 
-    def _warn_of_unopened(self, warnings: list[str], msg: Message) -> None:
+    def _log_unopened(self, plan: Plan, msg: Message) -> None:
+        if names := sorted({Path(source).name for source in plan.without_extension}):
+            listed = textwrap.shorten(", ".join(names), 200, placeholder=" …")
+            self._ctx.log(
+                f"Skipped files without an extension: {listed}. To read one as text, add its name "
+                "to Files.",
+                msg=msg,
+            )
+        warnings = [
+            text for source, text in plan.skipped.items() if source not in plan.without_extension
+        ]
         if (more := len(warnings) - MAX_LOGGED) > 1:
             warnings[MAX_LOGGED:] = [f"{more:,} more were skipped; see msg.loaded.skipped."]
         for warning in warnings:
@@ -317,7 +330,10 @@ class LoadHandler:
             "is_missing": is_missing and bool(self._config.path.strip()),
             "is_whole_folder": is_folder and path == root and not may_be_gone,
         }
-        return Plan(items, self._source(path), is_folder, skipped, on_disk)
+        without_extension = frozenset(
+            self._source(file) for file, reason in listing.skipped.items() if reason == NO_EXTENSION
+        )
+        return Plan(items, self._source(path), is_folder, skipped, on_disk, without_extension)
 
     def _absolute(self, name: str) -> Path:
         return Path(os.path.normpath(absolute_file(self._service, name)))

@@ -14,7 +14,7 @@ from pathlib import Path, PurePosixPath
 from pkgutil import resolve_name
 from typing import Literal, NamedTuple
 
-from vgd_kernel.features.documents.model import Document, Listing
+from vgd_kernel.features.documents.model import NO_EXTENSION, Document, Listing
 from vgd_kernel.features.documents.reading import pages, tables, text_formats
 from vgd_kernel.features.documents.reading.context import ReadContext
 from vgd_kernel.features.documents.reading.notation import write_scripts
@@ -75,6 +75,7 @@ _BINARY_READERS = {
 }
 """Imported when the first such file is read."""
 
+_UNKNOWN_TYPE = "unknown file type. To read it as text, add its pattern to Files"
 _CLUTTER = re.compile(r"(?i)(\.(tmp|part|crdownload)|~|-wal|-shm|^thumbs\.db|^desktop\.ini)$")
 _TEXT_READERS = {
     "text": text_formats.read_plain,
@@ -114,7 +115,7 @@ class Reader:
                         )
                     continue
                 if len(exclusions) == len(patterns) and not _CLUTTER.search(entry.name):
-                    reason = "unknown file type. To read it as text, add its pattern to Files"
+                    reason = _UNKNOWN_TYPE if entry.suffix else NO_EXTENSION
             elif entry != root and entry.is_symlink():
                 reason = "links to folders are not followed. Load that folder separately"
             elif not any(map(_is_hidden, relative.parts)):
