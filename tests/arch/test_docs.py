@@ -147,3 +147,9 @@ def test_the_pages_of_the_site_hold_together(tmp_path: Path) -> None:
         [*command, "--output", str(tmp_path / "site")], capture_output=True, text=True, check=False
     )
     assert (done.returncode, done.stderr) == (0, "")
+    index = (tmp_path / "site/llms.txt").read_text("utf-8")
+    assert index.startswith("# VisualGridDev\n\n> VisualGridDev is ")
+    links = re.findall(r"^- \[.+?\]\((.+?)\)", index, re.MULTILINE)
+    pages = {link: (tmp_path / "site" / link).read_text("utf-8") for link in links}
+    assert {f"notebooks/reference/{page.name}" for page in notebooks.topics()} <= pages.keys()
+    assert "```python\n" in pages["notebooks/00_first_flow.md"]

@@ -22,7 +22,7 @@ from vgd_kernel.system.patches import defer_iri_grammar  # noqa: E402
 
 defer_iri_grammar()  # nbformat would have it compiled at once
 
-from docs import commands, errors, facts, nodes, notebooks, python_api, rest  # noqa: E402
+from docs import commands, errors, facts, llms_txt, nodes, notebooks, python_api, rest  # noqa: E402
 from sphinx.cmd.build import main as sphinx  # noqa: E402
 
 TEXTS = (
@@ -93,7 +93,7 @@ def build(output: Path, *, run: bool, builder: str = "html") -> int:
     Args:
         output: Folder of the site; what it is made of stands beside it.
         run: The notebooks are run.
-        builder: Of sphinx; ``dummy`` reads and links all, and writes nothing.
+        builder: Of sphinx; ``dummy`` reads and links all, and writes no HTML.
     """
     sources = output.with_name("site-sources")
     shutil.rmtree(sources, ignore_errors=True)
@@ -103,6 +103,7 @@ def build(output: Path, *, run: bool, builder: str = "html") -> int:
     for page in sources.glob("notebooks/reference/*.md"):  # the README is the site's index
         text = page.read_text("utf-8").replace("](../../README.md", "](../../index.md")
         page.write_text(text, "utf-8")
+    llms_txt.write(sources, output)
     options = ["-c", str(Path(__file__).parent), "-W", "--keep-going", "-q"]
     return sphinx([*options, "-b", builder, str(sources), str(output)])
 
@@ -112,7 +113,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--output", type=Path, default=ROOT / "dist/site")
     parser.add_argument("--as-they-are", action="store_true", help="do not run the notebooks")
-    parser.add_argument("--check", action="store_true", help="write nothing")
+    parser.add_argument("--check", action="store_true", help="write no HTML")
     arguments = parser.parse_args()
     if arguments.check:
         return build(arguments.output.resolve(), run=False, builder="dummy")
