@@ -102,7 +102,7 @@ def test_a_file_of_node_red_opens_on_the_canvas_and_keeps_its_style(lab: Lab, pa
     assert credentials.read_text("utf-8") == '{"$": "f00d"}'
 
 
-@pytest.mark.long("e2e/test_together.py")
+@pytest.mark.long("e2e/test_collaboration.py")
 def test_two_people_edit_one_flow_live(lab: Lab, page: Page, other_page: Page) -> None:
     name = write_flow(lab, "shared.flow.json")
     mine = open_flow(page, lab, name)

@@ -21,11 +21,11 @@ from lab_driver import (
     write_notebook,
 )
 from playwright.sync_api import Page, expect
-from test_kept import FLOW, rename
+from test_stored_changes import FLOW, rename
 from waiting import wait_until
 
 pytestmark = [
-    pytest.mark.long("e2e/test_kept.py", "notebook/test_drawn_ownership.py"),
+    pytest.mark.long("e2e/test_stored_changes.py", "notebook/test_drawn_ownership.py"),
     pytest.mark.e2e,
     pytest.mark.shared,
     pytest.mark.timeout(400),

@@ -132,7 +132,7 @@ def test_a_flow_is_there_without_its_kernel_and_one_button_brings_it_to_life(
     expect(page.get_by_test_id("run-state")).to_contain_text("Ready")
 
 
-@pytest.mark.long("e2e/test_kept.py", "web/lab/cell.test.ts")
+@pytest.mark.long("e2e/test_stored_changes.py", "web/lab/cell.test.ts")
 def test_all_views_show_one_flow_and_an_edit_is_asked_about_and_exported(
     plain_lab: Lab, page: Page
 ) -> None:

@@ -55,7 +55,7 @@ LOWEST = {
     "gateway hub s3": "integration/test_gateway.py",
     "rtc scheduler": """
         features/jobs/routes/test_scheduler_adapter.py
-        e2e/test_together.py::test_a_file_that_changes_under_live_co_editing_is_followed
+        e2e/test_collaboration.py::test_a_file_that_changes_under_live_co_editing_is_followed
     """,
 }
 """Extras and their tests. In one environment, they would raise each other's lower bounds."""

@@ -28,7 +28,7 @@ def begun(folder):
     return [int(line) for line in whole_lines(folder / "begun.txt")]
 
 
-@pytest.mark.long("features/jobs/test_crashes.py")
+@pytest.mark.long("features/jobs/test_schedule_durability.py")
 @pytest.mark.asyncio
 async def test_a_report_outlives_that_its_server_is_killed_and_that_it_is_stopped(
     tmp_path, monkeypatch

@@ -27,7 +27,10 @@ from websockets.sync.client import connect
 
 from vgd_kernel.services.nodejs.executable import find_nodejs
 
-pytestmark = [pytest.mark.long("features/community/test_real_use.py"), pytest.mark.timeout(1200)]
+pytestmark = [
+    pytest.mark.long("features/community/test_core_interoperability.py"),
+    pytest.mark.timeout(1200),
+]
 
 HOST = "127.0.0.1"
 PACKAGES = Path(__file__).parents[2] / "artifacts" / "examples"

@@ -9,6 +9,7 @@ import pandas as pd
 import pytest
 from plotly import graph_objects
 
+from vgd_kernel.features.tables.nodes._figure import Chart, draw
 from vgd_kernel.features.tables.nodes._table import Table
 from vgd_kernel.features.tables.nodes.plot import Plot
 from vgd_kernel.features.tables.preview import Arrival, FieldError
@@ -147,3 +148,11 @@ def test_an_automatic_chart_of_dates_is_a_line_in_their_order(days):
     [trace] = figure(pd.DataFrame({"day": days, "n": [2, 1]}), kind="auto")["data"]
     assert (trace["mode"], trace["y"]) == ("lines", [1, 2])
     assert str(trace["x"][0]).startswith("2026-03-01")
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("ids", [[2**53, 2**53 + 1], ["007", "7"]])
+def test_each_id_gets_its_own_bar(ids):
+    figure = draw([{"id": id, "v": 1} for id in ids], Chart("bar", "id", ("v",)))
+    assert figure["layout"]["xaxis"]["type"] == "category"
+    assert figure["data"][0]["x"] == list(map(str, ids))

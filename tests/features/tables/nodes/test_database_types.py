@@ -7,6 +7,7 @@ from pathlib import Path
 import pandas as pd
 import pyarrow as pa
 import pytest
+from patience import PATIENCE_S
 from pyarrow import parquet
 from table_outcomes import outcome, source
 
@@ -122,3 +123,14 @@ def test_a_calculated_time_is_stored_as_a_time_of_day(engine):
     with stored(visits().add_column("due", "due * 3")).flow.run() as run:
         assert run.wait(60)
     assert "cannot hold 28:30:00" in run.logs()[-1].text
+
+
+@pytest.mark.parametrize("engine", ["sqlite", "duckdb"])
+@pytest.mark.parametrize("cell", ["24E01", "3.10"])
+def test_codes_that_sql_stores_as_numbers_get_a_warning(engine, cell):
+    flow = Flow()
+    rows = flow.inject(payload=[{"v": cell}], once=True)
+    rows.sql(engine=engine, table="t", setup="CREATE TABLE t (v DOUBLE)")
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert any("Store codes as TEXT" in line.text for line in run.logs())

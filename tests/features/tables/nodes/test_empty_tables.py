@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+from patience import PATIENCE_S
 
 from vgd_kernel import Flow, col
 
@@ -249,3 +250,51 @@ def test_an_empty_list_after_unrelated_sql_is_a_day_without_rows():
     prepared = Flow("f").inject(once=True).sql(SETUP, file="w.db")
     fetched = prepared.python("return msg | {'payload': []}")
     assert payloads(fetched.sql("INSERT INTO t SELECT * FROM payload", file="w.db")) == [[]]
+
+
+NO_ROWS = "SELECT 1 a, 2 b WHERE 0"
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("append", [False, True])
+def test_a_query_without_rows_is_written_with_its_columns(append):
+    Path("t.csv").write_text("a,b\n1,2\n")
+    flow = Flow()
+    flow.inject(once=True).sql("SELECT 1 a, 2 b WHERE 0").write_table("t.csv", append=append)
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert not [line for line in run.logs() if line.level == "error"]
+    assert Path("t.csv").read_text().split() == ["a,b", "1,2"][: 1 + append]
+
+
+@pytest.mark.integration
+def test_steps_and_queries_get_the_columns_of_a_query_without_rows():
+    Path("t.csv").write_text("a,c\n1,2\n")
+    flow = Flow()
+    empty = flow.inject(once=True).sql(NO_ROWS)
+    joined = flow.read_table("t.csv").join_tables(empty, on="a", how="left")
+    counted = empty.group_rows(n=col.count())
+    queried = empty.sql("SELECT count(b) n FROM payload")
+    with flow.run() as run:
+        assert run.wait(PATIENCE_S)
+        assert list(run.output(joined)) == ["a", "c", "b"]
+        assert run.output(counted).to_dict("records") == run.output(queried) == [{"n": 0}]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("if_exists", "queries", "rows"),
+    [
+        ("append", [NO_ROWS, "SELECT 1 a, 2 b"], [(1, 2)]),
+        ("replace", ["SELECT 1 a, 2 b", NO_ROWS], []),
+    ],
+)
+def test_a_query_without_rows_is_stored(if_exists, queries, rows):
+    for query in queries:
+        flow = Flow()
+        table = flow.inject(once=True).sql(query).sort_rows("a")
+        table.sql(file="t.db", table="t", if_exists=if_exists)
+        with flow.run() as run:
+            assert run.wait(PATIENCE_S)
+    with closing(sqlite3.connect("t.db")) as database:
+        assert database.execute("SELECT a, b FROM t").fetchall() == rows

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+from table_calls import read_files
 
 from vgd_kernel import Flow
 from vgd_kernel.equipment import runtime_services
@@ -94,3 +95,18 @@ def test_the_option_is_refused_in_other_formats(path):
     with pytest.raises(RunFailedError, match="applies only to CSV files"):
         copy_flow(path, escape_formulas=False).run(wait=True)
     assert not Path(path).exists()
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("keeps_types", [False, True])
+@pytest.mark.parametrize(("other", "warns"), [("-a", True), ("''-a", False), ("-b", False)])
+def test_cells_that_differ_only_in_an_escape_give_a_warning(other, warns, keeps_types):
+    reading = read_files(f"id,v\n1,'-a\n2,{other}\n", keeps_types=keeps_types)
+    assert ['"v"' in x and "apostrophe" in x for x in reading.warnings] == [True] * warns
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("keeps_types", [False, True])
+def test_a_removed_apostrophe_is_logged(keeps_types):
+    (note,) = read_files("c,v\n'-x,1\n", keeps_types=keeps_types).notes
+    assert '"c" lost the apostrophe' in note

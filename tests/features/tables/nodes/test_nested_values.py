@@ -1,6 +1,8 @@
 """Lists, objects and UUIDs keep their values in steps and files."""
 
 import datetime
+import json
+import uuid
 from decimal import Decimal
 from pathlib import Path
 
@@ -8,15 +10,22 @@ import pandas as pd
 import pyarrow as pa
 import pytest
 from pyarrow import parquet
+from table_calls import applied, stored
 from table_outcomes import outcome, save, source
 
 from vgd_kernel import Flow, col
 from vgd_kernel.features.tables.nodes._formats.options import Options, TableError
 from vgd_kernel.features.tables.nodes._formats.reader import read_table
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
-from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_objects, from_arrow, to_arrow
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import (
+    as_declared,
+    as_objects,
+    from_arrow,
+    to_arrow,
+)
 from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
 from vgd_kernel.features.tables.publishing import LocalPublishing
+from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.toolkit.values.table_values import type_name
 
@@ -292,3 +301,50 @@ def test_splitting_a_map_with_a_repeated_key_is_refused(dtype):
     assert step.apply(frame[1:])[0]["m.a"].dropna().tolist() == [3, 4]
     with pytest.raises(ExpressionError, match="repeats a key"):
         step.apply(frame)
+
+
+ID = uuid.UUID("f81d4fae-7dec-11d0-a765-00a0c91e6bf6")
+
+UNUSUAL = pa.table(
+    {
+        "id": pa.array([ID.bytes, None, bytes(16)], pa.uuid()),
+        "name": [str(ID).upper(), "a", "b"],
+        "raw": [b"a", None, b"b"],
+        "tags": [[1, 2], None, [3]],
+        "half": pa.array([0.1, None, 2], "f4").cast("f2"),
+    }
+)
+
+
+def test_nested_cells_are_json_and_times_keep_nanoseconds():
+    table = {
+        "s": [{"a": Decimal("1.50"), "d": datetime.date(2024, 1, 1)}],
+        "t": pa.array([1], pa.time64("ns")),
+        "d": pa.array([-1001], pa.duration("ns")),
+    }
+    stored(table, "out.csv")
+    struct, *times = read_table("out.csv", Options(keeps_types=True)).frame.iloc[0]
+    assert json.loads(struct) == {"a": "1.50", "d": "2024-01-01"}
+    assert times == ["00:00:00.000000001", "-00:00:00.000001001"]
+    frame = from_arrow(pa.table({"t": pa.array([1, None], pa.time64("ns"))}))
+    assert to_arrow(as_declared(as_objects(frame))) == to_arrow(frame)
+
+
+def test_the_rows_of_a_map_with_empty_cells_can_be_written():
+    maps = pa.array([[("a", 1)], None, []], pa.map_(pa.string(), pa.int32()))
+    table, _ = applied("dates and texts", {"m": maps}, column="m", action="rows")
+    parquet.write_table(table, "out.parquet")
+    assert parquet.read_table("out.parquet")["m"].to_pylist() == [
+        {"key": "a", "value": 1},
+        None,
+        None,
+    ]
+
+
+def test_uuids_are_written_as_text_and_deduplicated_beside_lists():
+    frame = from_arrow(UNUSUAL.select(["id", "tags"]).take([0, 0, 1]))
+    assert len(installed().get("unique rows")().apply(frame)[0]) == 2
+    nested = pa.ListArray.from_arrays([0, 1], UNUSUAL["id"].chunk(0))
+    frame = from_arrow(pa.table({"id": UNUSUAL["id"][:1], "ids": nested}))
+    write(frame, "t.json", Style(), LocalPublishing(), Options())
+    assert json.loads(Path("t.json").read_text()) == [{"id": str(ID), "ids": [str(ID)]}]

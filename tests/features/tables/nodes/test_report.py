@@ -15,6 +15,7 @@ from selectolax.lexbor import LexborHTMLParser
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.features.tables import pdf
 from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.testing.clock import VirtualClock
@@ -136,3 +137,11 @@ def test_without_a_browser_the_page_is_written_and_the_error_says_what_to_instal
     assert (folder / "report.report.html").exists()
     with pytest.raises(pdf.PdfError, match="exited without producing one"):
         pdf.to_pdf("<p>", browser=sys.executable)
+
+
+@pytest.mark.exhaustive
+def test_a_report_groups_the_digits_of_amounts_only() -> None:
+    row = {"order": 1001, "zip": 10115.0, "price": 1234.5, "units_sum": 5000}
+    for rows in ([row], [row, row]):
+        html = "".join(tile.html for tile in tiles_of(rows, "", rows=9, decimal="."))
+        assert all(f">{text}<" in html for text in ("1001", "10115", "1,234.5", "5,000"))

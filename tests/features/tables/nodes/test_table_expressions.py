@@ -1,17 +1,22 @@
 """Expressions: wrong ones are marked at their place, and nothing typed is ever run as code."""
 
 import contextlib
+import uuid
 
 import pandas as pd
+import pyarrow as pa
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
+from table_calls import calculated
 
 from vgd_kernel.features.tables.nodes._expression_functions import FUNCTIONS
+from vgd_kernel.features.tables.nodes._helpers.arrow_columns import from_arrow
 from vgd_kernel.features.tables.nodes._interpreter import evaluate
 from vgd_kernel.features.tables.nodes.add_column import AddColumn
 from vgd_kernel.features.tables.nodes.filter_rows import FilterRows
 from vgd_kernel.features.tables.preview import FieldError
+from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, PlatformError
 
 TABLE = pd.DataFrame(
@@ -161,3 +166,49 @@ def test_whatever_is_typed_gives_a_column_or_an_error_for_people(expression):
 def test_arithmetic_means_what_it_means_in_python(expression):
     table = pd.DataFrame({"n": [1.25]})
     assert added(expression, table)["result"][0] == pytest.approx(evaluate(expression, {"n": 1.25}))
+
+
+ID = uuid.UUID("f81d4fae-7dec-11d0-a765-00a0c91e6bf6")
+
+UNUSUAL = pa.table(
+    {
+        "id": pa.array([ID.bytes, None, bytes(16)], pa.uuid()),
+        "name": [str(ID).upper(), "a", "b"],
+        "raw": [b"a", None, b"b"],
+        "tags": [[1, 2], None, [3]],
+        "half": pa.array([0.1, None, 2], "f4").cast("f2"),
+    }
+)
+
+
+def formula_step(expression, type="add column"):
+    return installed().get(type)(mode="expression", expression=expression)
+
+
+@pytest.mark.integration
+def test_like_escape_names_the_backslash():
+    with pytest.raises(Exception, match="escape with a backslash"):
+        calculated("s like '1!%' escape '!'", s=["1%"])
+    assert calculated(r"s like '1\%'", s=["1%", "10"])[0].to_pylist() == [True, False]
+
+
+@pytest.mark.integration
+def test_over_names_the_window_node():
+    with pytest.raises(Exception, match='"window" node'):
+        calculated("x / sum(x) over (partition by g)", x=[1])
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize(
+    ("condition", "warns"),
+    [
+        ('"name" is not null', True),
+        ("\"name\" = 'a'", True),
+        ('lower("name") like "a%"', True),
+        ("'name' = 'a'", False),
+        ('name = "name"', False),
+    ],
+)
+def test_a_column_name_in_double_quotes_gets_a_warning(condition, warns):
+    _, warnings = formula_step(condition, "filter rows").apply(from_arrow(UNUSUAL))
+    assert ["`name`" in each for each in warnings] == [True] * warns

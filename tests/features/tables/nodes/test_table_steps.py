@@ -5,8 +5,11 @@ from contextlib import nullcontext
 import numpy as np
 import pandas as pd
 import pytest
+from table_chains import assert_as_reference, query_of, run
 
 from vgd_kernel.features.tables.nodes._table import no_column
+from vgd_kernel.features.tables.nodes.dates_and_texts import DatesAndTexts
+from vgd_kernel.features.tables.plan import lowering
 from vgd_kernel.features.tables.preview import Arrival, FieldError
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import ExpressionError
@@ -421,3 +424,50 @@ def test_a_filter_without_a_condition_says_that_it_keeps_all_rows(fields):
     frame, warnings = step("filter rows", **fields).apply([{"n": 1}, {"n": 2}])
     assert len(frame) == 2
     assert warnings == ["The filter has no complete condition, so it keeps all rows."]
+
+
+BERLIN = "Europe/Berlin"
+
+
+def times(start, zone=BERLIN, count=400, every="15min"):
+    return pd.DataFrame({"t": pd.date_range(start, periods=count, freq=every, tz=zone, unit="us")})
+
+
+def warnings_of_both(node, table):
+    """Return a step's warnings, after checking that a query gives the same."""
+    links = [(node, [])]
+    assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+    return node.apply(table)[1]
+
+
+def cells_of(column):
+    return [None if pd.isna(cell) else cell for cell in column.tolist()]
+
+
+@pytest.mark.integration
+@pytest.mark.parametrize("values", [["shop", "a"], ["(empty)", None]])
+def test_a_pivot_names_the_value_that_repeats_a_column(values):
+    with pytest.raises(FieldError, match="second column with that name"):
+        installed().get("pivot table")(rows=["shop"], column="k").apply(
+            pd.DataFrame({"shop": 1, "k": values})
+        )
+
+
+@pytest.mark.exhaustive
+def test_group_rows_warns_if_it_does_nothing():
+    assert "passes the table on" in warnings_of_both(step("group rows"), times("2024-01-01"))[0]
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize("rule", [{"action": "fill", "value": "0"}, {"action": "down"}])
+def test_filling_can_keep_words(rule):
+    table = pd.DataFrame({"stop": ["10", "20", "HUB"]})
+    assert "overwrites the words" in step("clean table", rules=[rule]).apply(table)[1][-1]
+    result, warnings = step("clean table", rules=[{**rule, "keepWords": True}]).apply(table)
+    assert (result["stop"].tolist(), warnings) == (["10", "20", "HUB"], [])
+
+
+def test_lists_beside_text_and_lines_are_split_into_rows():
+    table = pd.DataFrame({"v": ["a\n b", ["c", "d"], None, []]})
+    frame, _ = DatesAndTexts(column="v", action="rows", separator=r"\n").apply(table)
+    assert cells_of(frame["v"]) == ["a", "b", "c", "d", None, None]

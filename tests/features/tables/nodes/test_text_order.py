@@ -2,10 +2,14 @@
 
 import pandas as pd
 import pytest
+from table_calls import applied, calculated
+from table_chains import assert_as_reference, query_of, run
 
 from vgd_kernel.features.tables.nodes.group_rows import GroupRows
 from vgd_kernel.features.tables.nodes.pivot_table import PivotTable
 from vgd_kernel.features.tables.nodes.sort_rows import SortRows
+from vgd_kernel.features.tables.plan import lowering
+from vgd_kernel.model import installed
 
 WORDS = ["Apfel", "Äpfel", "apple", "Éclair", "Łódź", "Lyon", "Maße", "Mast", "Øre", "Zebra"]
 TABLE = pd.DataFrame({"word": [None, *WORDS[::-1]], "n": 1})
@@ -62,3 +66,54 @@ def test_words_among_numbers_are_sorted_and_come_last_in_both_directions():
     ):
         frame, _ = SortRows(by=[{"column": "price", "order": order}]).apply(table)
         assert frame["price"].tolist() == expected.split()
+
+
+def step(type, **fields):
+    return installed().get(type)(**fields)
+
+
+def add_column(text):
+    return step("add column", mode="expression", expression=text)
+
+
+def warnings_of_both(node, table):
+    """Return a step's warnings, after checking that a query gives the same."""
+    links = [(node, [])]
+    assert_as_reference(lowering.collect(query_of(table, links), run), table, links)
+    return node.apply(table)[1]
+
+
+@pytest.mark.integration
+def test_a_code_is_larger_than_any_number():
+    result, warnings = calculated("max(x)", x=["9", "100", "14a"])
+    assert (result.to_pylist(), warnings) == (["14a"] * 3, [])
+
+
+@pytest.mark.integration
+def test_text_dates_without_a_clear_day_get_a_warning_when_ordered():
+    _, [warning] = applied("sort rows", {"d": ["01/02/2024", "03/01/2023"]}, by=[{"column": "d"}])
+    assert "which part is the day" in warning
+    assert calculated("d > '2023-06-01'", d=["01/02/2024", "03/01/2023"])[1] == [warning]
+
+
+@pytest.mark.integration
+def test_the_largest_text_warns_if_numbers_merge():
+    assert "1.10 is equal" in calculated("max(x)", x=["1.10", "1.1"])[1][0]
+    summaries = [{"function": "max", "column": "x"}]
+    assert (
+        "1.10 is equal" in applied("group rows", {"x": ["1.10", "1.1"]}, summaries=summaries)[1][0]
+    )
+
+
+@pytest.mark.exhaustive
+@pytest.mark.parametrize(
+    "node",
+    [
+        step("sort rows", by=[{"column": "dock"}]),
+        step("group rows", summaries=[{"function": "max", "column": "dock"}]),
+    ],
+)
+def test_codes_are_ordered_without_a_warning(node):
+    table = pd.DataFrame({"dock": ["9", "10", "A", "B", "C"]}, dtype="string")
+    assert not warnings_of_both(node, table)
+    assert not warnings_of_both(add_column('dock > "A"'), table)

@@ -124,7 +124,7 @@ def while_the_server_is_gone(editor: Locator, lab: Lab, name: str) -> None:
     wait_until(lambda: named(lab, name, "out", "kept"), "the file")
 
 
-@pytest.mark.long("e2e/test_together.py")
+@pytest.mark.long("e2e/test_collaboration.py")
 def test_edits_of_two_people_outlive_a_restart_of_the_server(
     lab: Lab, page: Page, other_page: Page
 ) -> None:

@@ -10,7 +10,7 @@ from vgd_kernel.toolkit.distribution.placement import Placement
 
 # It adds network interfaces, which makes a Chromium that runs beside it abort its requests.
 pytestmark = [
-    pytest.mark.long("integration/test_alone.py", "integration/test_partitions.py"),
+    pytest.mark.long("integration/test_offline_worker.py", "integration/test_partitions.py"),
     pytest.mark.integration,
     pytest.mark.asyncio,
     pytest.mark.usefixtures("no_leak"),

@@ -8,7 +8,7 @@ import pytest
 from lab_driver import Lab, open_canvas, open_lab, run_cell, write_notebook
 from playwright.sync_api import Page, expect
 from test_document import open_flow, rename, saved, write_flow
-from test_lost import change_file, named
+from test_editor_recovery import change_file, named
 from waiting import wait_until
 
 pytestmark = [pytest.mark.e2e, pytest.mark.shared, pytest.mark.timeout(400)]
