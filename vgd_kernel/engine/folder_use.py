@@ -1,6 +1,7 @@
 """Makes a flow's folder its nodes' working directory, and locates their input and output files.
 
-It reports problems with the input files.
+It reports problems with the input files. A *former* folder is one from which earlier releases
+resolved paths; see `vgd_kernel.engine.folder`.
 """
 
 from __future__ import annotations
@@ -14,7 +15,6 @@ import threading
 from collections.abc import Callable, Coroutine, Iterable, Iterator
 from functools import partial
 from importlib.util import find_spec
-from itertools import starmap
 from pathlib import Path
 from typing import Any, TypeVar
 
@@ -54,6 +54,7 @@ class FolderUse:
     @property
     def problems(self) -> tuple[Problem, ...]:
         """Warnings about files that are missing, changed, or used outside the folder."""
+        # The notices are copied, because the threads of nodes may add to them.
         notices = {} if self._folder is None else self._folder.notices.copy()
         return (*self._problems, *(notices[n] for n in notices if n not in self._reported))
 
@@ -66,6 +67,7 @@ class FolderUse:
 
     def take(self, plan: Plan, own: Installation | None = None) -> None:
         """Prepare the folder for the nodes of a plan, before they start."""
+        # This applies no patch. It only keeps those that nodes need in place until `close`.
         if not self._holds_patches:
             self._holds_patches = True
             patches.runs.acquire()
@@ -73,6 +75,7 @@ class FolderUse:
         if folder is None:
             return
         configs = {id: node.config for id, node in plan.nodes.items() if node.config is not None}
+        # Entering the folder costs time on every slice, so a flow without files never does.
         if self._entered is None and any(config.uses_folder() for config in configs.values()):
             self._entered = folder
             folder.begin(self._loop)
@@ -92,15 +95,19 @@ class FolderUse:
             self._problems = tuple(self._check_inputs(folder, plan, with_modules=own is None))
         if own is None and folder.deployed_s and folder.modules is not None:
             for name in dict.fromkeys(_needed_modules(configs.values())):
-                ages = starmap(folder.check_age, folder.modules.versions(name).items())
-                self._problems += tuple(filter(None, ages))
+                for version in folder.modules.versions(name).items():
+                    if problem := folder.check_age(*version):
+                        self._problems += (problem,)
 
     def faults(self) -> tuple[Fault, ...]:
         """Return a fault of the whole flow if it uses files or code and its folder is gone."""
         folder = self._folder
         if folder is None or not (self._entered or folder.is_used):
             return ()
-        return (Fault("", "", "", "interrupted", absence),) if (absence := folder.absence()) else ()
+        absence = folder.absence()
+        if not absence:
+            return ()
+        return (Fault("", "", "", "interrupted", absence),)
 
     def _check_inputs(
         self, folder: RunFolder, plan: Plan, *, with_modules: bool
@@ -112,6 +119,7 @@ class FolderUse:
                 if needed.is_template or (needed.is_module and not with_modules):
                     continue
                 folder.warn_if_in_both(f"{needed.name}.py" if needed.is_module else needed.name)
+                # A file that the flow writes need not exist yet.
                 if needed.access != "read" or os.path.normpath(needed.name) in folder.created:
                     continue
                 place = next((p for p in (folder.path, *folder.former) if _has(p, needed)), None)
@@ -141,9 +149,12 @@ class FolderUse:
             return function
 
         def call(**named: Any) -> ResultT:
+            # This is decided for each call, since a deployment may add a node that uses files.
             if self._entered is not None:
                 return folder.call(function, **named)
-            return function(**named) if folder.mark is None else folder.marked(function, **named)
+            if folder.mark is not None:
+                return folder.marked(function, **named)
+            return function(**named)
 
         return call
 
@@ -184,6 +195,7 @@ def _warn_of_shared_pools(folder: RunFolder, plan: Plan) -> None:
     for node in plan.nodes.values():
         if node.config is None or not node.config.uses_folder():
             continue
+        # The calls are in the user's code, so only its text can show them before it runs.
         match = _SHARED_POOL.search(" ".join(map(str, _settings(node.entry))))
         if match and getattr(node.config, "run_in", "") != "process":
             folder.warn(
@@ -199,8 +211,8 @@ def _locate_outputs(folder: RunFolder, plan: Plan) -> None:
     outputs = [each for config in configs for each in config.input_files() if each.access != "read"]
     folder.created = frozenset(os.path.normpath(o.name) for o in outputs if o.access == "append")
     for name in tuple(folder.notices):
-        texts = (text for node in plan.nodes.values() for text in _settings(node.entry))
-        if exists(folder.path, name) or not any(isinstance(t, str) and name in t for t in texts):
+        is_mentioned = any(_mentions(node.entry, name) for node in plan.nodes.values())
+        if exists(folder.path, name) or not is_mentioned:
             del folder.notices[name]
     for output in outputs:
         folder.locate(output.name, output.access)
@@ -223,12 +235,18 @@ def _is_installed(module: str) -> bool:
 
 def _may_be_written(needed: Input, plan: Plan) -> bool:
     """Return whether a node mentions a file that it does not read, and so may create it."""
-    return not needed.is_module and any(
-        any(isinstance(text, str) and needed.name in text for text in _settings(node.entry))
-        and needed not in node.config.input_files()
-        for node in plan.nodes.values()
-        if node.config is not None and node.config.spec.category != "common"
-    )
+    if needed.is_module:
+        return False
+    for node in plan.nodes.values():
+        if node.config is None or node.config.spec.category == "common":
+            continue
+        if _mentions(node.entry, needed.name) and needed not in node.config.input_files():
+            return True
+    return False
+
+
+def _mentions(entry: Entry, name: str) -> bool:
+    return any(isinstance(text, str) and name in text for text in _settings(entry))
 
 
 def _settings(entry: Entry) -> Iterator[Any]:

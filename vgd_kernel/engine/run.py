@@ -132,8 +132,10 @@ class Run:
         self._facts_at_halt: RunFacts | None = None
         self._stopped = asyncio.Event()
         time_limit_s = options.node_time_limit_s
+        # A step of a batch may take long, and nothing in its flow is waiting to be served.
         if not options.limits_batches and not plan.listeners():
             time_limit_s = None
+        # The queue has two entries for each message: its target and the message.
         self._watch = Watch(time_limit_s, max_entries=2 * options.max_queued)
         self._starter = Starter(self._watch, options.max_queued)
         self._starter.on_canceled = self.halt
@@ -143,15 +145,21 @@ class Run:
             plan, ids, clock.call_soon if isinstance(clock, LoopClock) else loop.call_soon
         )
         activity = Activity(loop, self._scheduler, self._folder)
-        self._components = self._make_world(plan, clock, rng, activity)
+        self._components = self._make_components(plan, clock, rng, activity)
         activity.on_crash = self._components.reports.crash
         self._make_custody(self._components)
         self._make_observers(clock)
         self._starter.attach(self._components, self._scheduler, self._interception, registry)
         self._components.holds_messages = lambda: bool(self.debugger.held())
         self.debugger.on_paused = self._starter.hosts.watching_changed
-        inner = self._components, self._starter, self._scheduler
-        self._deployer = Deployer(document.by_id(), registry, options.environment, *inner)
+        self._deployer = Deployer(
+            document.by_id(),
+            registry,
+            options.environment,
+            self._components,
+            self._starter,
+            self._scheduler,
+        )
         for register in installed_hooks():
             register(self.hooks)
         for name, hook in options.hooks.items():
@@ -172,8 +180,14 @@ class Run:
             self._starter.owner,
             self._give_up,
         )
-        current, owner = lambda: self._scheduler.current(), self._starter.owner
-        self._lineage = Lineage(ids, options.lineage, self._watch, current, owner)
+        # The lineage and the scheduler need each other, so the scheduler is looked up late.
+        self._lineage = Lineage(
+            ids,
+            options.lineage,
+            self._watch,
+            lambda: self._scheduler.current(),
+            self._starter.owner,
+        )
         self._scheduler = Scheduler(
             call_soon,
             self._starter.fail,
@@ -188,7 +202,7 @@ class Run:
         self._limits.check_limits = self._scheduler.check_limits
         self.burst_end = BurstEnd(self._scheduler)
 
-    def _make_world(
+    def _make_components(
         self, plan: Plan, clock: Clock, rng: random.Random, activity: Activity
     ) -> RunComponents:
         """Create the nodes, not yet started, and the services that they share."""
@@ -196,6 +210,9 @@ class Run:
         self._nodes = {
             id: RunningNode(node, self._scheduler.inbox()) for id, node in plan.nodes.items()
         }
+        services = options.services
+        if options.folder is not None:
+            services = {**services, FlowFolder: options.folder}
         return RunComponents(
             run_id=self.id,
             run_name=options.name,
@@ -219,9 +236,7 @@ class Run:
                 default=options.default_store,
                 warn=self._warn,
             ),
-            services=options.services
-            if options.folder is None
-            else {**options.services, FlowFolder: options.folder},
+            services=services,
             new_id=self._lineage.new_id if options.lineage else self._new_id,
             new_ids=self._lineage.new_ids,
             source_id=self._lineage.source_id,
@@ -304,6 +319,7 @@ class Run:
             if before or planned.change.plan.environment is not self._components.plan.environment:
                 note = partial(self._components.reports.log, None, "info")
                 own = await open_installation(planned.entries.values(), self.options.services, note)
+                # With another Python environment, unchanged nodes must restart too.
                 if own != before:
                     planned = self._deployer.plan(document, "full", strict=False)
                 self._starter.use(own)
@@ -324,7 +340,10 @@ class Run:
         reports.completed = interception.complete if self.hooks else None
         reports.tracer = self.tracer if self.tracer.is_on else None
         self._starter.hooked = bool(self.hooks) or self.tracer.is_on
-        (interception.begin if self._starter.hooked else interception.end)()
+        if self._starter.hooked:
+            interception.begin()
+        else:
+            interception.end()
         self._scheduler.clone_shared_messages()  # a hook may change what it sees
         for node in self._nodes.values():
             self._starter.bind(node)
@@ -358,6 +377,7 @@ class Run:
         """
         node = self._node(node_id)
 
+        # The wrapper gives each tap its own identity, and can carry an attribute.
         def tapping(msg: Message) -> None:
             callback(msg)
 
@@ -545,6 +565,7 @@ class Run:
             if plan is None or plan.config is None or plan.id in first_steps:
                 continue
             if plan.type == "inject":
+                # With "once", the node has fired by itself at the start.
                 is_pressed = not entry.get("once")
             else:
                 is_idle = plan.id not in wired and plan.config.fires_on() == "input"
@@ -705,6 +726,7 @@ class Run:
 
     @property
     def handled(self) -> int:
+        # Markers pass through the queue too, but are not messages.
         return self._scheduler.handled - self._barriers.passed - self.burst_end.passed
 
     @property
@@ -738,6 +760,7 @@ class Run:
         return None if node is None else node.plan
 
     def counters(self) -> dict[str, NodeCounters]:
+        # A hop counts only at the sending port, so what a node received is added up here.
         received = {id: node.extra for id, node in self._nodes.items()}
         for node in self._nodes.values():
             for wires, port in zip(node.plan.wires, node.ports, strict=False):
@@ -817,6 +840,7 @@ class Run:
 
     def halt(self) -> None:
         """Deliver no more messages; `stop` must follow."""
+        # Closing empties the queue, after which an interrupted run would look finished.
         self._facts_at_halt = self._facts_at_halt or self._facts()
         calls, self.on_halt = self.on_halt, []
         for call in calls:
@@ -838,6 +862,7 @@ class Run:
             await self._stopped.wait()
             return
         self._stopping = True
+        # A deployment in progress finishes first, or it would start nodes after the stop.
         async with self._deployer.lock:
             await self._starter.hosts.flush()
             await self._stop()
@@ -853,6 +878,7 @@ class Run:
         await self._starter.hosts.close()
         self._watch.close()
         self._components.activity.settle()
+        # This comes last, because nodes may change their state while they close.
         await self._persist()
         self._stopped.set()
 
@@ -944,6 +970,7 @@ async def start(
     """
     options = options or RunOptions()
     if options.services.get(Policy, TRUSTED).confined:
+        # Node types from the flow's folder would run their code outside the sandbox.
         registry = registry.without_folder()
     elif options.folder is not None:
         registry = registry.in_folder(options.folder.path, document, may_run=True)
@@ -953,6 +980,7 @@ async def start(
             options.observer(LogRecord("info", "", text, "", time.time()))
 
     installation = await open_installation(document, options.services, note)
+    # A start creates many objects that all stay alive, so collecting would only cost time.
     with without_collector(), ExitStack() as undo:
         if installation is not None:
             undo.callback(installation.release)
@@ -967,6 +995,7 @@ async def start(
             options.prepare(run)
         run.start_nodes(installation)
         undo.pop_all()
+    # Some problems show only once the nodes have started.
     if options.strict:
         try:
             refuse((*run.problems, *run._starter.hosts.syntax_errors()), strict=True)
@@ -978,4 +1007,8 @@ async def start(
 
 def new_ids(rng: random.Random) -> Iterator[str]:
     """Return endless ids of 16 hex digits, as in Node-RED; the same ones for the same seed."""
-    return chain.from_iterable(iter(lambda: rng.randbytes(8 * _BATCH).hex(" ", 8).split(" "), None))
+
+    def batch() -> list[str]:
+        return rng.randbytes(8 * _BATCH).hex(" ", 8).split(" ")
+
+    return chain.from_iterable(iter(batch, None))

@@ -105,6 +105,7 @@ class VgdError(Exception):
 
 
 _EXPECTED = "; expected "
+# Quotes and parentheses match first, so that a period inside them does not end the sentence.
 _QUOTE_OR_SENTENCE_END = re.compile(r'"[^"]*"|\([^()]*\)|(\. )(?=[A-Z`])')
 
 
@@ -313,6 +314,7 @@ class Problem:
     value_type: str = dataclasses.field(default="", compare=False, repr=False, kw_only=True)
 
     def __post_init__(self) -> None:
+        # Both may quote a field's value, and problems are shown and logged.
         object.__setattr__(self, "seen", redact_code(self.seen))
         object.__setattr__(self, "expected", redact_code(self.expected))
 
@@ -342,6 +344,7 @@ def group_by_package(problems: Iterable[Problem]) -> list[Problem]:
     """Return problems for printing, with one for all the nodes that lack the same package."""
     groups: dict[str | int, list[Problem]] = {}
     for position, problem in enumerate(problems):
+        # The position is a unique key, so that other problems stay apart and in order.
         groups.setdefault(problem.package_advice or position, []).append(problem)
     return [_missing_package(group) if group[1:] else group[0] for group in groups.values()]
 

@@ -58,9 +58,11 @@ def _layout(model: type[BaseModel], form: Form, prefix: str, outer: tuple[type, 
         default = None if info.is_required() else info.get_default(call_default_factory=True)
         defaults[key] = to_jsonable_python(default, fallback=str)
         extra: Any = info.json_schema_extra if isinstance(info.json_schema_extra, dict) else {}
-        if when := {**extra.get("x-vgd", {}), **form.get(prefix + key, {})}.get("when"):
+        hints = {**extra.get("x-vgd", {}), **form.get(prefix + key, {})}
+        if when := hints.get("when"):
             conditions[key] = when
         for item in get_args(info.annotation):
+            # A row type may contain itself; `outer` ends that recursion.
             if isinstance(item, type) and issubclass(item, BaseModel) and item not in outer:
                 rows[key] = _layout(item, form, f"{prefix}{key}.", (*outer, item))
     return Layout(defaults, conditions, rows)
@@ -68,12 +70,14 @@ def _layout(model: type[BaseModel], form: Form, prefix: str, outer: tuple[type, 
 
 def with_implied_modes(layout: Layout, values: Values) -> dict[str, Any]:
     """Fill in each missing mode field for which only one value fits the fields that are set."""
+    # Each field that is set narrows down the values that its mode can have.
     possible: dict[str, Sequence[Any]] = {}
     for key, condition in layout.conditions.items():
         if layout.is_written(key, values.get(key)):
             for mode, allowed in condition.items():
                 possible[mode] = [each for each in possible.get(mode, allowed) if each in allowed]
     implied = {mode: allowed[0] for mode, allowed in possible.items() if len(allowed) == 1}
+    # A mode that is written out always wins over an implied one.
     result = implied | dict(values)
     for key, inner in layout.rows.items():
         if inner.conditions and isinstance(rows := values.get(key), list):
@@ -86,7 +90,9 @@ def rows_of(layout: Layout, values: Values, path: str = "") -> Iterator[tuple[st
     yield path, layout, values
     for key, inner in layout.rows.items():
         rows = values.get(key)
-        for number, row in enumerate(rows if isinstance(rows, list) else ()):
+        if not isinstance(rows, list):
+            continue
+        for number, row in enumerate(rows):
             if isinstance(row, Mapping):
                 yield from rows_of(inner, row, f"{path}{key}.{number}.")
 

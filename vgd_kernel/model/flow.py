@@ -72,6 +72,7 @@ def parse_entries(text: str) -> list[Entry]:
     Raises:
         FlowSyntaxError: The JSON or one of the entries is invalid.
     """
+    # Some Windows editors write a byte order mark, which `json.loads` rejects.
     text = text.removeprefix("\ufeff")
     if not text.strip():
         return []
@@ -105,6 +106,7 @@ def check_entries(data: Any) -> list[Entry]:
         raise FlowSyntaxError(f"Got {seen_type}; expected an array of node objects. {action}")
     if _are_plain(data):
         return data
+    # Only this slower loop can say which entry is wrong.
     seen: set[str] = set()
     for index, entry in enumerate(data):
         if not isinstance(entry, dict):
@@ -173,10 +175,10 @@ class FlowDocument:
     """
 
     _aliases: Mapping[str, str] = MappingProxyType({})
+    """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
     _label_types: Registry | None = None  # the types that label its nodes, if not the installed
     _with_label: ClassVar[Callable[[list[Entry], str, Registry | None], list[Entry]]]
     """Selects nodes by label. `registry` sets it, because it needs this module and the types."""
-    """Further keys for `find`: the IDs that a notebook's code gives the nodes that were drawn."""
 
     def __init__(self, entries: Iterable[Mapping[str, Any]] = ()) -> None:
         """Create a document from deep copies of the entries.
@@ -288,7 +290,9 @@ class FlowDocument:
 
     def _some_ids(self) -> str:
         ids = [f'"{id}"' for id in self._entries]
-        return (", ".join(ids[:8]) or "none (the flow is empty)") + (", …" if len(ids) > 8 else "")
+        if len(ids) > 8:
+            ids = [*ids[:8], "…"]
+        return ", ".join(ids) or "none (the flow is empty)"
 
     @document_lock
     def apply(self, change: Change) -> None:
@@ -301,12 +305,14 @@ class FlowDocument:
         if change.kind == "add":
             self._insert(change)
         elif change.kind == "remove":
-            self.entry(change.id)
+            self.entry(change.id)  # raises if it does not exist
             del self._entries[change.id]
         else:
+            # The entry is replaced, not modified, because a run may share the old one.
             gone = change.before.keys() - change.after.keys()
             remaining = {key: v for key, v in self.entry(change.id).items() if key not in gone}
             self._entries[change.id] = remaining | copy.deepcopy(dict(change.after))
+        # An observer may unsubscribe while it is called.
         for observer in tuple(self._observers):
             observer(change)
 
@@ -318,6 +324,7 @@ class FlowDocument:
                 f'The ID "{change.id}" is already in use. Give the node a different ID.'
             )
         if 0 <= change.index < len(self._entries):
+            # A dict can only append, so it is rebuilt.
             items = list(self._entries.items())
             items.insert(change.index, (change.id, entry))
             self._entries = dict(items)
@@ -336,6 +343,7 @@ class FlowDocument:
                 raise UnknownNodeError(f'Node "{id.id}" belongs to a different flow.')
             id = id.id
         index = list(self._entries).index(self.entry(id)["id"])
+        # The references go first, so that no observer sees a wire to a missing node.
         for other in list(self._entries.values()):
             fields = _without(other, id)
             if fields:
@@ -346,6 +354,7 @@ class FlowDocument:
     def update(self, id: str, fields: Mapping[str, Any], *, remove: Iterable[str] = ()) -> None:
         """Set or remove fields of an entry. Does nothing if the entry would not change."""
         entry = self.entry(id)
+        # The ellipsis tells a missing field from one that is None.
         after = {key: value for key, value in fields.items() if entry.get(key, ...) != value}
         gone = [key for key in remove if key in entry]
         if not after and not gone:
@@ -376,7 +385,7 @@ class FlowDocument:
         Raises:
             UnknownNodeError: The source or target does not exist.
         """
-        self.entry(target)
+        self.entry(target)  # raises if it does not exist
         wires = [list(targets) for targets in self.entry(source).get("wires") or []]
         while len(wires) <= port:
             wires.append([])
@@ -446,4 +455,7 @@ def foreign_format(data: Any) -> tuple[str, str] | None:
     inner = data.get("data")
     if isinstance(inner, dict) and {"nodes", "edges"} <= inner.keys():
         return "a Langflow flow", _REBUILD
-    return next(((name, todo) for name, keys, todo in _FORMATS if keys <= data.keys()), None)
+    for name, keys, advice in _FORMATS:
+        if keys <= data.keys():
+            return name, advice
+    return None

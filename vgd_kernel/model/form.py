@@ -111,6 +111,7 @@ def apply_form(
         *lists, name = path.split(".")
         owner = result
         for step in lists:
+            # pydantic puts the schema of a row under "$defs", and refers to it.
             reference = owner["properties"][step]["items"]["$ref"]
             owner = result["$defs"][reference.rpartition("/")[2]]
         if not lists:

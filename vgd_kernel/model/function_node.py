@@ -146,6 +146,7 @@ class FunctionNode(Node):
                 msg["payload"] = value
                 value = msg
             if isinstance(value, dict):
+                # A new message keeps the input's ID, by which a call recognizes its response.
                 value.setdefault("_msgid", msg.get("_msgid"))
                 ctx.emit(value)
             else:
@@ -175,9 +176,10 @@ class FunctionNode(Node):
     def _work(self, fields: dict[str, Any]) -> _Work:
         function = type(self).function
         module, name = function.__module__, function.__name__
-        importable = module != "__main__" and getattr(sys.modules.get(module), name, 0) is type(
-            self
-        )
+        # The decorator has put this class under the function's name, so pickle cannot find the
+        # function there. `_Work` looks it up through the class instead.
+        under_its_name = getattr(sys.modules.get(module), name, None)
+        importable = module != "__main__" and under_its_name is type(self)
         return _Work(None if importable else function, module, name, fields)
 
 
@@ -191,6 +193,8 @@ def _loop_handler(
 
     ``send`` gets each value of a generator, and ``answer`` the result of any other function.
     """
+    # The kind is decided once, not for each message. Each value of a generator goes out in a clone,
+    # because the receivers of earlier values own their messages.
     if inspect.isasyncgenfunction(function):
 
         async def receive_stream(msg: Message) -> None:
@@ -282,9 +286,8 @@ def function_node(
 def _make(function: Callable[..., Any], spec: NodeSpec) -> NodeClass:
     parameters = list(read_signature(function).parameters.values())
     plain = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
-    if not parameters or any(
-        parameter.kind not in plain for parameter in parameters[1:]
-    ):  # the first may be positional only
+    # The first parameter may be positional-only, because it is not passed by name.
+    if not parameters or any(parameter.kind not in plain for parameter in parameters[1:]):
         raise TypeError(
             f"{function.__name__}{read_signature(function)} cannot be used as a node. Its "
             "first parameter must take the message or its payload, and the others must be named "
@@ -321,6 +324,7 @@ def _annotations(function: Callable[..., Any]) -> dict[str, Any]:
     """Return the annotations, except those with names that only type checkers import."""
     hints: dict[str, Any] = {}
     for name, written in annotations_of(function).items():
+        # They are resolved one by one, because one unknown name would fail them all.
         one = SimpleNamespace(__annotations__={name: written})
         with suppress(NameError):
             hints |= typing.get_type_hints(one, globalns=function.__globals__)
@@ -331,7 +335,9 @@ def _with_types(spec: NodeSpec, taken: Any, returned: Any, first: str) -> NodeSp
     """Return the spec with the payload types from the annotations."""
     if first == MESSAGE:
         return spec
-    accepts, gives = annotated_types(taken), sent_types(returned) if spec.outputs == 1 else ()
+    accepts = annotated_types(taken)
+    # With several outputs, the annotation describes the list of ports, not a payload.
+    gives = sent_types(returned) if spec.outputs == 1 else ()
     if "number" in accepts:
         accepts = (*accepts, "boolean")  # which is a number in Python
     return replace(

@@ -32,6 +32,7 @@ class _Undefined:
     def __repr__(self) -> str:
         return "UNDEFINED"
 
+    # Code tests for it by identity, so a copy must be the same object.
     def __copy__(self) -> _Undefined:
         return self
 
@@ -88,6 +89,7 @@ def clone(msg: Message) -> Message:
     are shared. Based on Node-RED's ``util.cloneMessage``.
     """
     copied = dict(msg)
+    # The memo is created late, so that a flat message costs only one dict.
     memo: dict[int, Any] | None = None
     for key, value in msg.items():
         if type(value) not in IMMUTABLE and key not in SHARED_KEYS:
@@ -113,6 +115,7 @@ def clone_value(value: Any, memo: dict[int, Any] | None = None) -> Any:
     if known is not None:
         return known
     if kind is dict:
+        # The copy is recorded before it is filled, so that a circular reference finds it.
         mapping = memo[id(value)] = dict(value)
         for key, item in value.items():
             if type(item) not in IMMUTABLE:
@@ -131,6 +134,7 @@ def clone_value(value: Any, memo: dict[int, Any] | None = None) -> Any:
 def _clone_other(value: Any, memo: dict[int, Any]) -> Any:
     """Copy a value that is not immutable or a plain dict or list. Share it if that fails."""
     try:
+        # A DataFrame exists only if pandas is loaded, so the slow import is never needed.
         if type(value) is getattr(sys.modules.get("pandas"), "DataFrame", None):
             copied = copy_table(value, lambda cell: clone_value(cell, memo))
         else:
@@ -147,9 +151,12 @@ def copy_table(table: Any, copy_cell: Callable[[Any], Any]) -> Any:
 
     def copied(cell: Any) -> Any:
         is_list = type(cell) is numpy.ndarray and cell.dtype.kind == "O" and cell.ndim == 1
-        return numpy.fromiter(map(copied, cell), object, len(cell)) if is_list else copy_cell(cell)
+        if is_list:
+            return numpy.fromiter(map(copied, cell), object, len(cell))
+        return copy_cell(cell)
 
     def is_mutable(cells: Any) -> bool:
+        # Python's mutable containers are unhashable, and a column has few distinct types.
         return any(kind.__hash__ is None for kind in set(map(type, cells)))
 
     result = table.copy(deep=not _is_lazy_table(table))
@@ -199,6 +206,7 @@ def clones(msg: Message, count: int) -> list[Message]:
     try:
         copiers = [(key, _copier(value, seen)) for key, value in nested]
     except (_IrregularError, RecursionError):
+        # Only `clone` preserves shared references and copies other classes.
         return [clone(msg) for _ in range(count)]
     result = []
     for _ in range(count):
@@ -251,11 +259,13 @@ def _dict_copier(value: dict[Any, Any], seen: set[int]) -> Copier:
 
 
 def _list_copier(value: list[Any], kinds: set[type], seen: set[int]) -> Copier:
+    # A list of flat records is checked and copied without a loop in Python.
     if kinds == _DICTS and IMMUTABLE.issuperset(
         map(type, chain.from_iterable(map(dict.values, value)))
     ):
         known = len(seen)
         seen.update(map(id, value))
+        # A record that occurs twice must also be one object in each copy.
         if len(seen) != known + len(value):
             raise _IrregularError
         return lambda: list(map(_copy_of_dict, value))

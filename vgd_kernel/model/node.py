@@ -289,9 +289,9 @@ class Node(BaseModel):
     """The values that Node-RED assumes for missing fields, where a new node's differ."""
 
     merges_sent_properties: ClassVar[bool] = False
+    """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
     is_repeatable: ClassVar[bool] = False  # a retry may run it again, although it reaches outside
     matches_ids: ClassVar[bool] = False  # it recognizes the branches of a message by `_msgid`
-    """The node builds its own message, and finds properties sent from outside under `GIVEN_KEY`."""
 
     waits_after_steps: ClassVar[bool] = False
     """After workflow steps, `ignores_message` makes the node wait in streams too."""
@@ -383,6 +383,8 @@ class Node(BaseModel):
         """
         entry = cls._completed({**cls.absent, **raw})
         data = {key: value for key, value in entry.items() if key not in DOCUMENT_FIELDS}
+        # Each round drops the invalid fields, so that they get their defaults. It ends when the
+        # config is valid or no field is left to blame.
         while True:
             try:
                 return cls.model_validate(data, context={TOLERANT: True})
@@ -463,6 +465,7 @@ class Node(BaseModel):
 
         A run without such a node saves the cost of changing the directory.
         """
+        # The code of a package may open any file, so only built-in types can go without.
         is_built_in = type(self).__module__.startswith(BUILTIN_MODULES)
         return not is_built_in or self.spec.category not in _WITHOUT_FILES
 
@@ -632,13 +635,19 @@ def config_problems(
             problems.append(replace(known, severity=severity))
             continue
         text = wanted(item)
+        # pydantic passes on a validator's error as text, which may have the form "SEEN; expected
+        # EXPECTED. ACTION".
         before, marked, rest = text.partition("; expected ")
-        expected, _, action = rest.partition(". ") if marked else (before, "", "")
+        expected, action = before, ""
+        if marked:
+            expected, _, action = rest.partition(". ")
+        # The value is redacted before it is cut, or part of a secret could go unrecognized.
         seen = redact_code(f"Got {item.get('input')!r}")[:120]
         is_quoted = True
         if not marked and text[:1].isupper() and text.endswith("."):  # no phrase, but a finding
             is_quoted = bool(item["loc"])
-            seen, expected = f"{seen}: {text}" if is_quoted else text, ""
+            seen = f"{seen}: {text}" if is_quoted else text
+            expected = ""
         problems.append(
             Problem(
                 severity=severity,

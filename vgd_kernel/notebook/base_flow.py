@@ -129,6 +129,7 @@ class BaseFlow(FlowDocument):
         self._loaded: Path | None = None
         self._generated: Path | None = None  # `path`, if a feature chose it and not the user
         self._file: tuple[Path, Path] | None = None  # `path` as it was set, and made absolute
+        # Only cells can be rewritten by a canvas, so a script records no calls.
         if self._cell is not None and self._is_recorded:
             from vgd_kernel.notebook.cells import program, rerun
 
@@ -200,7 +201,8 @@ class BaseFlow(FlowDocument):
             )
         write_atomic(file, self._shareable(file).to_json().encode())
         self.path, self._file, self._generated = file, None, None
-        self.source_file()
+        self.source_file()  # fixes the absolute path before the working directory can change
+        # The next `load` gets the canvas changes from the file, so they must not be applied again.
         if self._loaded and file.resolve() == self._loaded.resolve():
             self._edit_mode.adopt()
         if whole_environment().get("VGD_HUB_SERVICE"):
@@ -214,6 +216,8 @@ class BaseFlow(FlowDocument):
         """
         if self.path is None or not self._has_own_file:
             return None
+        # The absolute path is remembered, so that `%cd` does not move the flow. It is worked out
+        # again if `path` was set or the folder is gone.
         if self._file is None or self._file[0] != self.path or not self._file[1].parent.is_dir():
             self._file = self.path, Path(self.path).parent.resolve() / Path(self.path).name
         return self._file[1]
@@ -228,7 +232,8 @@ class BaseFlow(FlowDocument):
     def _secret_owners(self) -> list[tuple[Path, str]]:
         """Return the flow's owner keys in the secret store: its file, and its notebook and name."""
         file, notebook = self.source_file(), this_notebook()
-        in_code = (notebook.file or notebook.folder) if notebook else Path.cwd(), self.name
+        location = (notebook.file or notebook.folder) if notebook else Path.cwd()
+        in_code = location, self.name
         return [(file, ""), in_code] if file else [in_code]
 
     @property
@@ -300,7 +305,8 @@ class BaseFlow(FlowDocument):
             FlowError: No path was given, and the default would overwrite the running notebook.
         """
         self.settle()
-        file, running = Path(path or f"{self.name}.ipynb"), this_notebook()
+        file = Path(path or f"{self.name}.ipynb")
+        running = this_notebook()
         if not path and running and running.file and running.file.resolve() == file.resolve():
             raise FlowError(
                 f"Cannot overwrite {file}, which is the running notebook. Pass a different path "
@@ -372,6 +378,7 @@ class BaseFlow(FlowDocument):
             FIRST_X if x is None else x, FIRST_Y if y is None else y, raw["type"]
         )
         entry = {"id": new_id, "type": raw.pop("type"), **raw}
+        # A config node is not drawn, so it has no tab, position or wires.
         if not cls.spec.config:
             entry |= {"z": raw.get("z") or self._tab(), "x": spot[0] if x is None else x}
             entry |= {"y": spot[1] if y is None else y}
@@ -391,6 +398,7 @@ class BaseFlow(FlowDocument):
         check_ports(source, target)
         if target.id in self._placed and "x" in source.entry:
             self._placed.discard(target.id)
+            # The target is moved away first, or it would block its own new position.
             self.update(target.id, {"x": -STEP_X, "y": -STEP_Y})
             spot = self._free_spot(
                 source.entry["x"] + STEP_X, source.entry["y"], target.entry["type"]
@@ -558,7 +566,10 @@ class BaseFlow(FlowDocument):
         return str(tab["id"])
 
     def _free_id(self, text: str) -> str:
-        return (self._reruns and self._reruns.previous_id(text)) or free_id(text, self.is_taken)
+        # A cell that runs again gives its nodes the IDs that they had before.
+        if self._reruns is not None and (previous := self._reruns.previous_id(text)):
+            return previous
+        return free_id(text, self.is_taken)
 
     def _free_spot(self, x: float, y: float, type: str) -> tuple[float, float]:
         return free_position((x, y), type, self, self.registry)
@@ -585,6 +596,8 @@ class BaseFlow(FlowDocument):
 
     def take_edits(self) -> None:
         """Apply the canvas changes to the flow, including those from earlier sessions."""
+        # The mode is chosen on first use, because stored changes are matched to the nodes that the
+        # code has built.
         if self._edit_mode is CODE_ONLY and (notebook := this_notebook()):
             self._choose_mode(notebook)
         self._edit_mode.settle()
@@ -844,7 +857,8 @@ class BaseFlow(FlowDocument):
         """Let the variable that gets this run follow the canvas, instead of the previous one."""
         if self._returned_run is not None:
             self._returned_run._flow_outputs = None
-        self._returned_run, run._flow_outputs = run, self._outputs
+        self._returned_run = run
+        run._flow_outputs = self._outputs
 
     def output(self, node: str | NodeId, port: int = 0, **options: Any) -> Any:
         """Return the last value that a node sent, which is what the canvas shows.
@@ -928,6 +942,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.notebook.run_warnings import log_problems
 
         self.settle()
+        # The check comes before the stop, so that an invalid edit leaves the previous run going.
         problems = self._refuse_invalid(document, strict=strict)
         printed = self._outputs.printed_warnings()
         if mode == "job":
@@ -936,6 +951,7 @@ class BaseFlow(FlowDocument):
             )
         job_flows.note_used(self)
         self.stop()
+        # Running the cell again has created a new flow, and the old one may still hold its ports.
         cell_runs.stop_replaced(self._cell, self.name)
         services: dict[type, Any] = {Variables: self._variables}
         if self._backend is not None:
@@ -1003,6 +1019,7 @@ class BaseFlow(FlowDocument):
         """Turn a function into a node type for this flow only; see `vgd_kernel.node`."""
         from vgd_kernel.notebook.node_types import node
 
+        # The registry is usually the one that all flows share.
         self.registry = self.registry.copy()
         decorate = node(registry=self.registry, **facts)
         return decorate if function is None else decorate(function)
@@ -1153,6 +1170,7 @@ class BaseFlow(FlowDocument):
         from vgd_kernel.services.inspection import Inspection
         from vgd_kernel.services.inspection.pin_requests import last_batches
 
+        # The node itself must run, or it would only send its earlier pin.
         entries = [without_pin(entry) if entry["id"] == node else entry for entry in self.entries()]
         inspection = Inspection()
         inspection.retention.complete.add(node)

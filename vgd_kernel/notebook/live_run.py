@@ -186,6 +186,7 @@ class LiveRun(ExtendedRun):
             FlowInvalidError: A node's config is invalid or, with ``strict``, any part of the flow
                 cannot run.
         """
+        # Nodes report while they start, so events are collected before this object exists.
         events: BoundedBuffer[Event] = BoundedBuffer(MAX_EVENTS)
 
         def keep(event: Event) -> None:
@@ -209,7 +210,9 @@ class LiveRun(ExtendedRun):
         else:
             inspector.retention.policy = "all" if keep_data else "none"
         # Unchanged notebooks are reused upstream of a node, but run again from that node on.
-        resumed = {RESUMED_SINCE: "0" if part[0] == "to" else "inf"} if part else {}
+        resumed = {}
+        if part is not None:
+            resumed[RESUMED_SINCE] = "0" if part[0] == "to" else "inf"
         memory = inspector.steps
         if part is None and memory.continued_s is None:
             memory.writes = []
@@ -227,10 +230,12 @@ class LiveRun(ExtendedRun):
             },
             folder=RunFolder.of_file(file, shares_modules=True),
         )  # fmt: skip
+        # Cells and the canvas may edit the flow while it runs.
         frozen = FlowDocument(document.entries())
         frozen._label_types = registry
         if path is not None and (before := _BY_STATE_FILE.get(path)):  # usually from the same cell
             before.stop()
+        # The stand-in for pinned nodes is added to a copy, so that only this run has it.
         types = registry.copy()
         types.add(Pinned, replace=True)
         history = job_history(frozen, types)
@@ -258,6 +263,7 @@ class LiveRun(ExtendedRun):
                 history.must_run = part is None
         elif history is not None and part is None:
             job_flows.register(run, history)
+        # A script has no canvas or card on which its warnings would appear.
         if notebook_shell() is None and mode != "job":
             engine_loop().call(print_for_script, run.engine, events, run._printed)
             log_check_warnings(name, frozen, types, run._printed)
@@ -285,6 +291,7 @@ class LiveRun(ExtendedRun):
         run, printer = self._run, WarningPrinter(self._run, self._printed)
 
         async def finish() -> list[Failure]:
+            # The printer has missed what the nodes reported while they started.
             for event in tuple(self._events):
                 printer.observe(event)
             run.observe(printer.observe)
@@ -403,6 +410,7 @@ class LiveRun(ExtendedRun):
         """
         timeout_s = to_seconds(timeout_s)
         work = self._calls.call(msg, input=input, output=output, timeout_s=timeout_s)
+        # The margin lets the call time out first, with its own error.
         return engine_loop().wait(work, timeout_s=timeout_s + 5)
 
     async def acall(
@@ -577,6 +585,7 @@ class LiveRun(ExtendedRun):
     def _so_far(self, id: str | None) -> list[Message]:
         if id in self._tapped:
             return list(self._tapped[id])
+        # The buffer is copied first, because the engine's thread may append to it.
         debugs = [event for event in tuple(self._events) if isinstance(event, DebugMessage)]
         return [event.msg for event in debugs if id in (None, event.node)]
 
@@ -585,6 +594,7 @@ class LiveRun(ExtendedRun):
             buffer = self._tapped[id] = BoundedBuffer(MAX_EVENTS)
 
             def take(msg: Message) -> None:
+                # The node owns the message, and may change it right after this tap.
                 copy = as_given(clone(msg))
                 buffer.append(copy, copy)
                 self._notify(id, copy)
@@ -606,6 +616,7 @@ class LiveRun(ExtendedRun):
         """Register a listener. Return the messages so far and a function that unsubscribes."""
         own = (id, listener)
 
+        # Both steps happen on the engine's thread, so no message is missed or seen twice.
         def begin() -> list[Message]:
             self._listeners.append(own)
             if not self._running:
@@ -643,7 +654,8 @@ class LiveRun(ExtendedRun):
             FlowError: The node sent nothing, or the value was not fully retained; see ``keep_data``
                 of `Flow.run`.
         """
-        node, port = id_or_name(node), port or getattr(node, "port", 0)
+        port = port or getattr(node, "port", 0)
+        node = id_or_name(node)
         document, data = self._data(node, "output", timeout_s)
         name = node_values.name_in_errors(document, node)
         return node_values.output_value(data, name, port, number, whole=message)
@@ -670,7 +682,8 @@ class LiveRun(ExtendedRun):
             UnknownNodeError: The node does not exist.
             FlowError: The node received nothing, or the value was not fully retained.
         """
-        node, sender = id_or_name(node), None if sender is None else id_or_name(sender)
+        node = id_or_name(node)
+        sender = None if sender is None else id_or_name(sender)
         document, data = self._data(node, "input", timeout_s)
         name = node_values.name_in_errors(document, node)
         return node_values.input_value(document, data, name, sender, number, whole=message)
@@ -733,16 +746,19 @@ class LiveRun(ExtendedRun):
             return node_values.has_value(data, side)
 
         self._start_first_steps()
+        # Ordinarily the flow is stopped or becomes idle, and the value is final.
         if not (self._running and to_seconds(timeout_s)) or self._wait_for_results(timeout_s):
             return engine_loop().call(read)
         deadline_s = time.monotonic()
         if timeout_s == IDLE_WAIT_S:
             deadline_s += _FIRST_VALUE_WAIT_S
         advice = "Pass a larger timeout_s, or call run.wait(None) first."
+        # The flow is still busy. An existing value is returned soon; a first one gets more time.
         had_value = has_value(engine_loop().call(read))
         with Progress(self._run.options.name or "flow", unit="messages") as show:
             while not engine_loop().watch(self._run.settled(0.5), lambda: show(self._received())):
-                data, is_late = engine_loop().call(read), time.monotonic() > deadline_s
+                data = engine_loop().call(read)
+                is_late = time.monotonic() > deadline_s
                 if had_value or (is_late and has_value(data)):
                     text = f'The flow is still working, so node "{name}" may get a newer value.'
                     warnings.warn(f"{text} {advice}", stacklevel=4)
@@ -972,7 +988,8 @@ class LiveRun(ExtendedRun):
         name = json.dumps(self._run.options.name or "flow")
         left_out = sum(problem.severity == "error" for problem in self._run.problems)
         more = f"; {left_out} skipped, see flow.check()" if left_out else ""
-        more += f". {warned}" if (warned := self._step_warnings()) else ""
+        if warned := self._step_warnings():
+            more += f". {warned}"
         messages = "1 message" if received == 1 else f"{received} messages"
         failures = "1 error" if errors == 1 else f"{errors} errors"
         return f"<LiveRun {name} {state}: {messages}, {failures}{more}>"
@@ -1030,8 +1047,10 @@ class LiveRun(ExtendedRun):
         )
         faults = failures(self._run.faults()) if self._running else []
         state = str(verdict).lower()
-        state = "degraded" if faults and state != "failed" else state
+        if faults and state != "failed":
+            state = "degraded"
         failed = [e for e in tuple(self._events) if isinstance(e, LogRecord) and e.level == "error"]
+        # The card has room for one cause, so the most specific one is taken.
         about = f"{label_of(self.document, failed[-1].node)}: {failed[-1].text}" if failed else ""
         problems = group_by_package(self._run.problems)
         about = about or "\n".join(str(p) for p in problems if p.severity == "error")

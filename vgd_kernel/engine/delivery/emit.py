@@ -46,6 +46,7 @@ def make_emit(
         observed: tuple[tuple[Port, list[Message]], ...] = ()
         for number, (port, result) in enumerate(zip(ports, results, strict=False)):
             msgs = list(_messages(result, refuse))
+            # These messages bypass `port.send`, so they are counted and shown here.
             port.add(len(msgs))
             if port.is_observed:
                 observed += ((port, msgs),)
@@ -58,6 +59,8 @@ def make_emit(
         if route is not None:
             route.emit(events, clone_first=clone_first)
         else:
+            # Only the first delivery gets the object itself. All clones are made before any
+            # delivery.
             outgoing = [
                 (ports[number].inboxes[wire].deliver, clone(msg) if index or clone_first else msg)
                 for index, (number, wire, msg) in enumerate(events)

@@ -149,6 +149,7 @@ class Load:
 
     def settle(self) -> None:
         """Resume the sources once the backlog has drained to half of the limit."""
+        # If they resumed just below the limit, sources would be paused again at once.
         below = self.queued + self.in_flight <= self.limit.limit // 2
         if self.full and below and not self.pressed:
             self.full = False
@@ -267,6 +268,7 @@ class Limits:
 
     def has_room(self, container: str) -> bool:
         """Return whether the sources in a container may send."""
+        # Fewer messages than the smallest limit cannot have filled any flow.
         if self._unseen < self._free and not self._pressure.count:
             self._unseen += 1
             return True
@@ -327,7 +329,10 @@ class Limits:
         deliveries = len(queue) // 2
         left = [load.limit.limit - load.queued for load in self._loads.values() if load.queued]
         room = min([self._smallest, *(number for number in left if number > 0)])
+        # Counting takes linear time, so the next count waits until a flow could be full and the
+        # queue has grown by an eighth.
         self.check_at = 2 * min(deliveries + max(room, deliveries // 8), self._max_queued)
+        # A shrinking queue is counted too, so that paused sources can resume.
         self.recheck_at = handled + max(1, deliveries // 2)
         self._free = 0
 
@@ -351,19 +356,23 @@ class Limits:
     ) -> None:
         if policy == "wait":
             return
+        # Only messages are dropped; timers and markers are not dicts.
         own = [
             index
             for index in range(0, len(queue), 2)
             if loads[queue[index]] is load and isinstance(queue[index + 1], dict)
         ]
         allowed = max(0, load.limit.limit - load.in_flight)
-        doomed = {
-            "drop-newest": own[allowed:],
-            "drop-oldest": own[: max(0, len(own) - allowed)],
-        }.get(policy, own)
+        if policy == "drop-newest":
+            doomed = own[allowed:]
+        elif policy == "drop-oldest":
+            doomed = own[: max(0, len(own) - allowed)]
+        else:  # the flow fails, and loses its whole backlog
+            doomed = own
         gone = [(queue[index], queue[index + 1]) for index in doomed]
         for index in reversed(doomed):
             queue[index] = None
+        # The list is changed in place, because the scheduler and the inboxes hold it.
         queue[:] = [
             entry
             for index in range(0, len(queue), 2)

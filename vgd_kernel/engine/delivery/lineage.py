@@ -104,6 +104,7 @@ class Lineage:
 
         def make(count: int) -> list[str]:
             ids = list(islice(self._ids, count))
+            # The ring buffer would drop the earlier ones at once.
             newest = ids[-self._size :] if self._size else ()
             notes = zip(newest, repeat(node), repeat(parent), strict=False)
             self._origins.extend(chain.from_iterable(notes))
@@ -132,9 +133,8 @@ class Lineage:
 
     def of(self, msgid: str) -> tuple[Ancestor, ...]:
         """Return the origins of an ID and its ancestors, as far as the ring buffer has them."""
-        origins = {
-            id: (node, parent) for id, node, parent in zip(*[iter(self._origins)] * 3, strict=True)
-        }
+        flat = iter(self._origins)
+        origins = {id: (node, parent) for id, node, parent in zip(flat, flat, flat, strict=True)}
         ancestors: list[Ancestor] = []
         while msgid and all(msgid != ancestor.msgid for ancestor in ancestors):
             node, parent = origins.get(msgid, (None, ""))

@@ -116,6 +116,7 @@ class PartIds:
         port = port if port and self._is_per_port() else 0
         number = counts[port] = counts.get(port, -1) + 1
         id = derived_id(id, self._node, port, number) if number else id
+        # A node may send one object several times, so a new ID goes into a copy.
         return msg if msg.get("_msgid") is id else {**msg, "_msgid": id}
 
     def _counts(self, id: str) -> Counts:
@@ -123,6 +124,7 @@ class PartIds:
         counts = self._counters.get(id)
         if counts is None:
             if len(self._counters) >= MAX_INPUTS:
+                # Two generations bound the memory without tracking when each count was used.
                 self._older, self._counters = self._counters, {}
             counts = self._counters[id] = self._older.get(id, {})
         return counts

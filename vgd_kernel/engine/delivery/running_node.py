@@ -136,12 +136,17 @@ class RunningNode:
 
     def _rewire(self, before: Nodes, plan: NodePlan | None, nodes: Nodes) -> None:
         for index, port in enumerate(self.ports):
+            # Only senders count messages (`Run.counters`), so the receivers are credited before
+            # their wires go.
             if index < len(self.plan.wires):
                 for id in self.plan.wires[index]:
                     if id in before:
                         before[id].extra += port.sent_since_wired
                         before[id].from_former_wires += port.sent_since_wired
-            port.wire(self._inboxes(plan, index, nodes) if plan and index < len(plan.wires) else ())
+            if plan is not None and index < len(plan.wires):
+                port.wire(self._inboxes(plan, index, nodes))
+            else:
+                port.wire(())
 
     def _inboxes(self, plan: NodePlan, port: int, nodes: Nodes) -> tuple[Inbox, ...]:
         """Return the inboxes that a port is wired to, with the dead ends last."""

@@ -159,9 +159,11 @@ def compile_flow(
     environment = Environment(flow, process_environment)
     configs = ConfigCache()
     findings: dict[str, tuple[Problem, ...]] = {}
+    # Configs come first and wires second, because a wire may lead only to a node that runs.
     configured: dict[str, tuple[Entry, Node | None]] = {}
     off = {id: flow.is_disabled(id) for id in flow.containers}
     for id, entry in flow.nodes.items():
+        # "d" is Node-RED's flag for a disabled node.
         if entry.get("d") or off.get(str(entry.get("z") or "")):
             continue
         if previous is not None and _is_reusable(previous, id, entry, registry, stopped):
@@ -175,6 +177,7 @@ def compile_flow(
             node_problems = tuple(problems)
         if node_problems:
             findings[id] = _labeled(node_problems, entry, registry)
+    # These were left out because of an error, so the wires to them become dead ends.
     dropped = findings.keys() - configured.keys()
     nodes = {
         id: _planned(flow.nodes[id], entry, config, configured, dropped)
@@ -257,6 +260,7 @@ def patch_plan(
         findings.pop(id, None)
         if node_problems:
             findings[id] = _labeled(node_problems, raw, registry)
+        # A node that joins or leaves the plan, or its dead ends, changes its senders' wires too.
         if (parsed is None) != (id not in previous.nodes):
             return None
         if parsed is None and bool(node_problems) != (id in dropped):
@@ -367,6 +371,7 @@ def _in_start_order(nodes: Mapping[str, NodePlan]) -> dict[str, NodePlan]:
     visiting: set[str] = set()
 
     def add(plan: NodePlan) -> None:
+        # Config nodes may refer to each other in a cycle.
         if plan.id in visiting:
             return
         visiting.add(plan.id)
@@ -407,6 +412,7 @@ class ConfigCache:
         cached = None if key is None else self._read.get(key)
         if cached is not None:
             return cached
+        # Secrets are registered before parsing, because a problem may quote its field.
         conceal_literals(entry)
         conceal_in_code(entry)
         try:
@@ -418,8 +424,11 @@ class ConfigCache:
         problems += found
         if not cls.follows_node_red() and any(problem.severity == "error" for problem in found):
             raise NodeConfigError(tuple(found))
+        # Node-RED starts a node whose fields are invalid, so its types do here. Such a config is
+        # not cached, because each of these nodes must report its own problems.
         if config is None:
             return cls.load(entry)
+        # A missing field has Node-RED's meaning, which may not be the default of a new node.
         if not cls.absent.keys() <= entry.keys():
             config = cls.load(entry)
         if key is not None:
@@ -477,5 +486,6 @@ class Readers:
                 ahead += behind
             else:
                 return False
+        # Whatever lies downstream of a reader is a reader too.
         self._known |= dict.fromkeys(visited, True)
         return True

@@ -72,6 +72,7 @@ class Activity:
         """Call the watchers, and wake the waiters if the run is idle."""
         if self.watchers and not self.closed:
             for watcher in tuple(self.watchers):
+                # An earlier watcher may have queued a message.
                 if not self._queue.pending:
                     watcher()
         if self.idle:
@@ -85,6 +86,7 @@ class Activity:
         """Wait until the run is idle; return False on timeout."""
         try:
             async with asyncio.timeout(timeout_s):
+                # New work may arrive between the wake-up and this task's turn.
                 while not self.idle:
                     waiter = self._loop.create_future()
                     self._waiters.append(waiter)
@@ -99,6 +101,7 @@ class Activity:
             async with asyncio.timeout(timeout_s):
                 while self._working or self._queue.pending:
                     if self._queue.pending:
+                        # The scheduler needs a turn of the loop to drain the queue.
                         await asyncio.sleep(0)
                     else:
                         await asyncio.wait(self._working, return_when=asyncio.FIRST_COMPLETED)
@@ -116,6 +119,7 @@ class Activity:
             source: The task runs until the run stops, and does not count as busy.
         """
         if self.closed:
+            # Otherwise Python warns that the coroutine was never awaited.
             work.close()
             return None
         task = self._loop.create_task(work if self._folder is None else self._folder.stepping(work))
@@ -150,6 +154,7 @@ class Activity:
 
     def renew(self, task: asyncio.Task[None] | None) -> None:
         """Treat a task as started now, because it took on work that barriers must wait for."""
+        # Inserting it again moves it to the end: `working_since` relies on that order.
         if task is not None and self._working.pop(task, None) is not None:
             self.begun += 1
             self._working[task] = self.begun

@@ -139,6 +139,7 @@ class Barriers:
         self.passed += 1
         if barrier is self._joinable:
             self._joinable = None
+        # Tasks that began between the two markers were started by the tracked messages.
         if self._activity.begun != barrier.begun:
             tasks = self._activity.working_since(barrier.begun)
             barrier.tasks |= tasks
@@ -184,7 +185,9 @@ class Barriers:
     def _next_round(self, barrier: _Barrier, calls: _Calls) -> None:
         later = self._activity.working_since(barrier.first)
         rounds, owners = barrier.rounds + 1, barrier.owners | self._activity.owners_of(later)
+        # One round for each node is enough, and steady traffic cannot add more.
         awaits_later = rounds < len(owners)
+        # A barrier at the very end of the queue follows the same entries, so this one can join it.
         _, newest = next(self._scheduler.newest(), (None, None))
         other = self._joinable if newest is self._joinable else None
         if other is not None and other.owners == owners and not awaits_later:

@@ -53,6 +53,7 @@ class BurstEnd:
         self._burst = None
 
     def _mark(self, entries: list[Any], first: int) -> None:
+        # A delivery takes two entries of the flat queue.
         position = max(first, len(entries) - 2 * TAIL)
         entries[position:position] = self._front, self._burst
         entries += self._back, self._burst
@@ -64,6 +65,7 @@ class BurstEnd:
 
     def _at_back(self, burst: object) -> None:
         self.passed += 1
+        # The markers of an earlier burst stay in the queue, and have no effect.
         if burst is not self._burst:
             return
         if self._scheduler.behind() > 2 * TAIL:

@@ -58,6 +58,7 @@ class _Alarm:
 
     def cancel(self) -> None:
         if self.call is not None:
+            # Removing an item from a heap takes linear time, so the alarm is only marked.
             self.call, self.args = None, ()
             self._clock.note_cancelled()
 
@@ -99,6 +100,7 @@ class LoopClock:
         return self._set(first_s, _Alarm(self, call, repeats=True))
 
     def _set(self, when_s: float, alarm: _Alarm) -> TimerHandle:
+        # The counter breaks ties in scheduling order, so alarms are never compared.
         heapq.heappush(self._alarms, (when_s, next(self._order), alarm))
         if when_s < self._timer_at_s:
             self._arm(when_s)
@@ -113,7 +115,9 @@ class LoopClock:
     def _ring(self) -> None:
         """Run the calls that are due; calls that they schedule run later."""
         alarms, order = self._alarms, self._order
+        # A loop timer may fire slightly early, and its alarm must still count as due.
         until_s = max(self.now(), self._timer_at_s)
+        # Minus infinity means "ringing": no new alarm is earlier, so `_set` arms no timer.
         self._timer, self._timer_at_s = None, -math.inf
         try:
             while alarms and alarms[0][0] <= until_s:
@@ -141,6 +145,7 @@ class LoopClock:
         """Count a canceled alarm, and purge canceled alarms once they are the majority."""
         self._cancelled += 1
         if self._cancelled > MAX_CANCELED and 2 * self._cancelled > len(self._alarms):
+            # The list is changed in place, because `_ring` may be holding it.
             self._alarms[:] = [entry for entry in self._alarms if entry[2].call is not None]
             heapq.heapify(self._alarms)
             self._cancelled = 0

@@ -48,6 +48,8 @@ def _templates() -> tuple[FunctionType, ...]:
     new_id: Callable[[], str] = str
     unset: Callable[[Message], None] = print
 
+    # Each port template names all four variables, used or not: Python swaps the code of a function
+    # only for code with as many free variables.
     def one_wire(msg: Message) -> None:
         nonlocal count, extend, new_id, target
         count += 1

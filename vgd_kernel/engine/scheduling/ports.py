@@ -106,6 +106,7 @@ class Inbox:
         order.
         """
         queue, old = self._queue, self.cell.cell_contents
+        # Each access creates a new bound method, so `is` would never match.
         if old == self._drop:
             self.cell.cell_contents = target
             return
@@ -188,6 +189,7 @@ class Port:
         for msg, id in zip(nameless, new_ids(len(nameless)), strict=True):
             msg["_msgid"] = id
         self._count.cell_contents += len(msgs)
+        # Slice assignment interleaves targets and messages without a loop in Python.
         pairs = [self._target.cell_contents] * (2 * len(msgs))
         pairs[1::2] = msgs
         return pairs
@@ -206,15 +208,20 @@ class Port:
         if not self.inboxes:
             self._become(_DROP)
         elif len(self.inboxes) == 1 and self.inboxes[0].cell is self._target:
+            # The cells of a closure cannot be exchanged, so the fastest code serves only the node
+            # to which the port was first wired.
             self._become(_ONE_WIRE)
         else:
             first, *others = (inbox.deliver for inbox in self.inboxes)
             if len(others) < MANY and sum(reads) < 2:
                 self._become((several_wires, first, tuple(others)))
                 return
-            numbers = count(int(any(reads)))  # of clones; those that only read get the first one
-            taken = [0 if each else next(numbers) for each in reads or [False] * len(others)]
-            numbered = tuple(zip(others, taken, strict=True))
+            # All readers get clone 0, and each other receiver gets the next unused one.
+            numbers = count(1 if any(reads) else 0)
+            numbered = tuple(
+                (other, 0 if only_reads else next(numbers))
+                for other, only_reads in zip(others, reads or [False] * len(others), strict=True)
+            )
             self._become((many_wires, first, numbered, next(numbers)))
 
     def intercept(self, route: Route | None) -> None:
@@ -238,8 +245,12 @@ class Port:
 
     def _become(self, sender: Sender) -> None:
         self._unrouted = sender
-        become(self.send, *(sender if self.route is None else (routed, self.route)))
+        if self.route is None:
+            become(self.send, *sender)
+        else:
+            become(self.send, routed, self.route)
         if self.is_observed:
+            # Nodes hold `send` itself, so it becomes the wrapper, and a twin does the sending.
             become(self.send, observed, twin(self.send), self.show)
 
     def pass_on(self) -> Target:

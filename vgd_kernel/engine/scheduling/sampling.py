@@ -96,6 +96,7 @@ class Sampler:
     def timed(self, pairs: Iterable[tuple[Target, Any]], handled: int) -> Iterator[Any]:
         """Yield (target, item) pairs and time each; ``handled`` counts all earlier deliveries."""
         taken: list[tuple[Target, float, int]] = []
+        # With a fixed offset, a regular stream would always have the same nodes measured.
         offset = self._rng.randrange(_MEASURED_EACH)
         try:
             for pair in islice(pairs, MAX_TIMED):
@@ -106,6 +107,7 @@ class Sampler:
                     size = estimated_bytes(pair[1])
                     self._save_preview(*pair)
                 began_s = perf_counter()
+                # The scheduler calls the handler before it asks for the next pair.
                 yield pair
                 taken.append((pair[0], perf_counter() - began_s, size))
         finally:
@@ -128,6 +130,7 @@ class Sampler:
         if not taken:
             return
         now_handled = handled + len(taken)
+        # Each timed delivery stands for its share of those since the previous sample.
         weight = (now_handled - self._handled) / len(taken)
         self._handled = now_handled
         for target, seconds, size in taken:

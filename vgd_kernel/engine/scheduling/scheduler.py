@@ -132,6 +132,7 @@ class Scheduler:
         self._handled = 0
         self.busy_s = 0.0
         self.paused = self.careful = self.one_by_one = False
+        # Nothing is known of the nodes' speed yet, so chunks start small and double.
         self._chunk = 1
         self._awake = False
         self._closed = False
@@ -272,6 +273,8 @@ class Scheduler:
 
     def _next(self) -> int:
         """Return the position of what is handled next."""
+        # A slice keeps no index, which would cost time on each hop. Its list iterator knows how
+        # many entries are left.
         is_waking = self._extend.cell_contents is self._waking
         return 0 if is_waking else len(self._queue) - length_hint(self._watch.entries)
 
@@ -325,6 +328,7 @@ class Scheduler:
 
     def at_once(self, deliver: Callable[[], None]) -> None:
         """Let a task queue items, and handle them now instead of in the next loop iteration."""
+        # While the scheduler counts as awake, sending does not schedule a slice.
         is_awake, self._awake = self._awake, True
         deliver()
         if not is_awake:
@@ -348,6 +352,7 @@ class Scheduler:
         if len(queue) > bounds.check_at:
             bounds.check(queue, self._handled)
         entries = iter(queue)
+        # The iterator sees what handlers append, so nothing needs waking during the slice.
         self._extend.cell_contents = queue.extend
         self._watch.begin(entries)
         try:
@@ -359,9 +364,11 @@ class Scheduler:
             self._handled += consumed // 2
             for listener in self._listeners:
                 listener(islice(queue, 0, consumed, 2), consumed // 2)
+            # Deleting from the front moves the whole list, so it is done once for each slice.
             del queue[:consumed]
             if len(queue) > bounds.check_at or self._handled > bounds.recheck_at:
                 bounds.check(queue, self._handled)
+            # The rest waits for the next turn of the loop, so that timers and sockets get theirs.
             if queue and not self._closed and not self.paused:
                 self._awake = True
                 self._call_soon(self._drain)
@@ -374,6 +381,7 @@ class Scheduler:
         most, check_at = self._bounds.chunk, self._bounds.check_at
         most = 1 if self.careful or once else most
         chunk = min(chunk, most)
+        # Both arguments are one iterator, so each step takes a target and then its item.
         pairs = zip(entries, entries, strict=False)
         batch: Iterator[tuple[Target, Any]]
         began = before = perf_counter()
@@ -382,6 +390,7 @@ class Scheduler:
             if before >= sampler.due_s:
                 position = len(queue) - length_hint(entries)
                 batch = sampler.timed(batch, self._handled + position // 2)
+            # After an error, the same batch continues behind the item that failed.
             while True:
                 try:
                     for target, item in batch:
@@ -390,11 +399,13 @@ class Scheduler:
                 except BaseException as error:
                     if not (isinstance(error, Interrupted) or is_node_error(error)):
                         raise
+                    # The watchdog must not interrupt the reporting of the error.
                     self._watch.end()
                     position = len(queue) - length_hint(entries)
                     self._fail(queue[position - 2], queue[position - 1], error)
                     self._watch.begin(entries)
             now = perf_counter()
+            # Size the next chunk so that it fits into one slice.
             if now - before > SLICE_S:
                 chunk = max(1, int(chunk * SLICE_S / (now - before)))
             elif chunk < most and now - before < SLICE_S / 2:

@@ -20,6 +20,7 @@ def estimated_bytes(value: Any) -> int:
 
 
 def _estimate(value: Any, left: list[int]) -> float:
+    # The budget is in a list, so that all levels of the recursion share it.
     left[0] -= 1
     kind = type(value)
     if kind is dict:
@@ -63,4 +64,7 @@ def _own_bytes(value: Any) -> int:
 
 
 def _sample(items: Any) -> Any:
-    return items if len(items) <= _SAMPLE else items[:: -(-len(items) // _SAMPLE)]
+    if len(items) <= _SAMPLE:
+        return items
+    step = -(-len(items) // _SAMPLE)  # rounded up, so that at most `_SAMPLE` remain
+    return items[::step]

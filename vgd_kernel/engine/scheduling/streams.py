@@ -29,6 +29,7 @@ class MessageStream:
         "waits",
     )
 
+    # `run_timer` reads these, because a stream is queued in the inbox for timers.
     cancelled = False
     args = ()
 

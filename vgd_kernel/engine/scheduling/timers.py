@@ -63,6 +63,7 @@ class NodeTimer:
 
     def ring(self) -> None:
         if self._rearm is None:
+            # The call is queued before the timer is removed, or the run would seem idle.
             self.inbox.deliver(self)
             self._timers.remove(self)
         elif self._rearm(self) and not self.waits:
@@ -152,6 +153,7 @@ class Timers:
         def rearm(timer: NodeTimer) -> bool:
             nonlocal due_s
             now_s = self.clock.time()
+            # It may have been only one step of a long wait; see `MAX_WAIT_S`.
             is_due = now_s >= due_s
             if is_due:
                 due_s = when(now_s)
@@ -279,6 +281,7 @@ class Interval:
                 timer.waits = True
                 due += (timer.target, timer)
         if is_late:
+            # Timers that skipped different numbers of periods are no longer in order.
             self._line = deque(sorted(line, key=attrgetter("due_s")))
         if due:
             self._queue(due)

@@ -99,6 +99,7 @@ class Watch:
         self.flooded = self.is_canceled = False
         self.may_last: Callable[[Any], bool] = lambda target: False
         self.entries: Any = None
+        # It holds the ID of the thread during a slice. As a list, `poll` can read it from C.
         self.running: list[int] = []
         self._seen: Any = None
         self._since_s = self._again_s = self._looked_s = 0.0
@@ -132,11 +133,16 @@ class Watch:
         gap_s, self._looked_s = now_s - self._looked_s, now_s
         if not self.running:
             return
+        # `__reduce__` gives the index of a list iterator without advancing it. The number of
+        # entries left would not do, since it changes when a handler sends.
         place = (entries, entries.__reduce__())
         if seen is None or seen[0] is not entries or seen[1] != place[1]:
+            # The queue has moved on, so the time of another handler starts.
             self._seen, self._since_s, self._had_grace = place, now_s, False
         elif gap_s > STALL_S and not self._had_grace and self._is_late(now_s + STALL_S, place[1]):
-            self._since_s, self._had_grace = now_s + STALL_S - (self.limit_s or 0.0), True
+            # Move the start so that the limit is reached `STALL_S` from now.
+            self._since_s = now_s + STALL_S - (self.limit_s or 0.0)
+            self._had_grace = True
         elif self._floods(now_s) or self._is_late(now_s, place[1]):
             self.flooded = self._floods(now_s)
             self._since_s, self._again_s = now_s, now_s + AGAIN_S
