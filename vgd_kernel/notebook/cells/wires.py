@@ -1,4 +1,13 @@
-"""Writes wire changes and deletions of nodes and groups into cell code, by editing call chains."""
+"""Writes wire changes and deletions of nodes and groups into cell code, by editing call chains.
+
+Each change first tries to edit the call that is already there, which keeps the code as a person
+would write it. Only if that fails is a statement such as ``flow.unwire(a, b)`` appended. The
+`Editor` verifies each edit by replaying the code, so a function here may try one and return False.
+An edit replaces ``editor.replay``, which is why steps are looked up again after each one.
+
+For a wire, a `Difference` has the source in ``id`` and the target in ``key``. The *marks* in a text
+are its building calls: code without marks creates nothing, and can be dropped or moved freely.
+"""
 
 from __future__ import annotations
 
@@ -64,6 +73,7 @@ def is_after(replay: Replay, code: ast.expr) -> bool:
 def remove_wires(editor: Editor, *, may_append: bool) -> None:
     """Edit the code to remove the wires between remaining nodes that the target flow lacks."""
     for each in editor.pending("unwire"):
+        # An earlier edit may have removed this wire too.
         if each in editor.todo and not editor.all(partial(_cut, editor, each)) and may_append:
             _append_wiring(editor, each)
 
@@ -72,12 +82,9 @@ def _cut(editor: Editor, wire: Difference) -> bool:
     """Take a wire out of the calls that make it."""
     for _ in range(4):  # several calls may make it
         step = step_that_wires(editor.replay, (wire.id, wire.port, wire.key))
-        if (
-            wire not in editor.todo
-            or not step
-            or not step.code
-            or not _cut_step(editor, step, wire)
-        ):
+        if wire not in editor.todo or not step or not step.code:
+            break
+        if not _cut_step(editor, step, wire):
             break
     return wire not in editor.todo
 
@@ -87,19 +94,9 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
     text, statement, code = step.statement.text, step.statement.code, step.code
     assert code is not None, "it is in a chain statement"
     if isinstance(code, ast.BinOp):
-        is_name = code.right in replay.outputs and not text.marks_in(code.right)
-        if isinstance(statement, ast.Expr) and statement.value is code and is_name:
-            is_idle = not text.marks_in(code.left)
-            edit = text.without(statement) if is_idle else chains.without_link(text, code)
-            return editor.edit(step.statement, [edit])
-        right = text.code(code.right)
-        if code.right not in replay.outputs:
-            call = replace(editor.draft.edited.get(step.call, step.call), method="add")
-            right = f"{flow}.add{text.tag(call)}({right})"
-        edits = chains.extracted(text, statement, code.left, "", "")
-        end = max(text.span(code)[1], edits[-1].end)
-        return editor.edit(step.statement, [*edits[:-1], Edit(text.span(code)[0], end, right)])
+        return _cut_operator(editor, step, code)
     if step.call.method in ("connect", "wire"):
+        # The statement goes, but arguments that create nodes stay, as statements of their own.
         above = (chains.extracted(text, statement, each, "", "")[:-1] for each in code.args)
         lines = "".join(edit.text for each in above for edit in each).rstrip()
         edit = text.replacing(statement, lines) if lines else text.without(statement)
@@ -107,6 +104,7 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
     source, receiver = source_code(replay, step, (wire.id, wire.port)), receiver_of(code)
     if source is None or not step.call.type:
         return False
+    # `a.step()` becomes `flow.step()`.
     if source is receiver:
         return editor.edit(step.statement, chains.extracted(text, statement, source, "", flow))
     if source not in gathered_items(replay, receiver):
@@ -118,12 +116,32 @@ def _cut_step(editor: Editor, step: Step, wire: Difference) -> bool:
     return editor.edit(step.statement, _without_item(editor, step, source), may_cause=may_cause)
 
 
+def _cut_operator(editor: Editor, step: Step, code: ast.BinOp) -> bool:
+    """Remove the wire of ``a >> b``, and keep the nodes that its operands create."""
+    replay, flow = editor.replay, editor.draft.variable
+    text, statement = step.statement.text, step.statement.code
+    is_name = code.right in replay.outputs and not text.marks_in(code.right)
+    if isinstance(statement, ast.Expr) and statement.value is code and is_name:
+        is_idle = not text.marks_in(code.left)
+        edit = text.without(statement) if is_idle else chains.without_link(text, code)
+        return editor.edit(step.statement, [edit])
+    right = text.code(code.right)
+    if code.right not in replay.outputs:
+        # The operator also added this node, so `flow.add` has to do that now.
+        call = replace(editor.draft.edited.get(step.call, step.call), method="add")
+        right = f"{flow}.add{text.tag(call)}({right})"
+    edits = chains.extracted(text, statement, code.left, "", "")
+    end = max(text.span(code)[1], edits[-1].end)
+    return editor.edit(step.statement, [*edits[:-1], Edit(text.span(code)[0], end, right)])
+
+
 def _without_item(editor: Editor, step: Step, item: ast.expr) -> list[Edit]:
     """Return the edits that take a node out of ``flow.gather(…)`` or ``flow.after(…)``."""
     text, gather = step.statement.text, receiver_of(step.code)  # type: ignore[arg-type]  # it has code
     assert isinstance(gather, ast.Call)
     above = chains.extracted(text, step.statement.code, item, "", "")[:-1]
     rest = [each for each in gather.args if each is not item]
+    # Gathering one node is the same as that node, but `after(a)` still makes a step wait.
     fewest = 1 if is_after(editor.replay, gather) else 2
     if len(rest) < fewest and not any(isinstance(each, ast.Starred | ast.BinOp) for each in rest):
         return [
@@ -205,6 +223,7 @@ def add_wires(editor: Editor) -> None:
     for each in editor.pending("wire"):
         if each not in editor.todo or not {each.id, each.key} <= editor.replay.entries.keys():
             continue
+        # If the code removes this very wire, deleting that call is the smallest change.
         remover = step_that_wires(editor.replay, (each.id, each.port, each.key), removed=True)
         is_unwire = remover and remover.code and remover.call.method == "unwire"
         if remover and is_unwire and drop_call(editor, remover, [each]):
@@ -226,6 +245,7 @@ def _chain(editor: Editor, wire: Difference) -> bool:
     step = editor.replay.makers[wire.key]
     text, receiver = step.statement.text, receiver_of(step.code)  # type: ignore[arg-type]  # it has code
     source = editor.name(wire.id, wire.port, step.statement.scope)
+    # With each source, `flow.step()` grows to `a.step()` and then `flow.gather(a, b).step()`.
     if editor.replay.outputs.get(receiver) is editor.replay.flow:
         edit = text.replacing(receiver, source)
     elif items := gathered_items(editor.replay, receiver):
@@ -243,6 +263,7 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
 
     def code(method: str, text: CellText, scope: Mapping[str, Any]) -> str:
         source, target = editor.name(wire.id, wire.port, scope), editor.name(wire.key, 0, scope)
+        # A notebook that already uses the operator keeps its style.
         if method == "connect" and any(step.call.method == ">>" for step in editor.replay.steps):
             return f"{source} {text.tag(Call('>>'))}>> {target}"
         if method == "wire":  # the ports are not those of the node types
@@ -253,11 +274,13 @@ def _append_wiring(editor: Editor, wire: Difference) -> None:
         maker = editor.replay.makers[id]
         if maker.code is getattr(maker.statement.code, "value", ...):
             editor.expose(id)
+    # The statement must follow both nodes, and the output's other wires, whose order matters.
     steps = [editor.replay.makers[id] for id in (wire.id, wire.key)]
     steps += filter(None, [step_that_wires(editor.replay, (wire.id, wire.port, wire.key))])
     siblings = ((wire.id, wire.port, each) for each in editor.receivers(wire.id, wire.port))
     steps += filter(None, (step_that_wires(editor.replay, each) for each in siblings))
-    for method in ("connect", "wire") if wire.kind == "wire" else ("unwire",):
+    methods = ("connect", "wire") if wire.kind == "wire" else ("unwire",)
+    for method in methods:
         if editor.append(partial(code, method), steps, [wire]):
             return
 
@@ -343,6 +366,7 @@ def _wire_again(editor: Editor, id: str, port: int) -> None:
     late = receivers[early.index(True) :] if any(early) else []
     ports = list(entry["wires"])
     ports[port] = [each for each in ports[port] if each not in late]
+    # The editor accepts only edits toward its target, so that lacks these wires for a moment.
     editor.retarget({id: entry | {"wires": ports}})
     remove_wires(editor, may_append=True)
     editor.retarget({id: editor.target[id] | {"wires": entry["wires"]}})
@@ -358,6 +382,7 @@ def remove_entries(editor: Editor, *, may_append: bool) -> None:
     for each in editor.pending("remove")[::-1]:
         if each not in editor.todo:
             continue
+        # Calls that configure the node would fail without it, so they go first.
         while (setters := setters_of(editor.replay, each.id)) and drop_call(editor, setters[-1]):
             pass
         if editor.all(partial(_drop, editor, each.id, passes_on=True)):
@@ -379,7 +404,8 @@ def ungroup(editor: Editor) -> None:
         members = {
             editor.replay.live.get(each) for each in editor.replay.entries[id].get("nodes") or ()
         }
-        stale |= {id} if members & stale else set()
+        if members & stale:
+            stale.add(id)
     for id in (each for each in groups[::-1] if each in stale):
         if editor.replay.makers[id].call.method == "group" and editor.replay.makers[id].code:
             editor.all(partial(_drop_group, editor, id))
@@ -413,7 +439,9 @@ def _drop(editor: Editor, id: str, *, passes_on: bool) -> bool:
     if step.code is None or step.node != id:
         return False
     text = step.statement.text
-    own = text.marks_in(step.code)[len(text.marks_in(receiver_of(step.code))) + 1 :]
+    # Nodes that are created in its arguments must survive, so they get their own statements first.
+    calls_before = len(text.marks_in(receiver_of(step.code)))
+    own = text.marks_in(step.code)[calls_before + 1 :]
     if inner := next((each for each in editor.replay.steps[::-1] if each.call in own), None):
         before = editor.replay
         editor.expose(inner.node)
@@ -426,9 +454,13 @@ def _drop(editor: Editor, id: str, *, passes_on: bool) -> bool:
     statement = step.statement.code
     stored = text.stores[text.body.index(statement)]
     is_alone = len(text.marks_in(statement)) == 1 and not any(map(editor.reads, stored))
-    if is_alone or not passes_on or source is None:
-        return is_alone and editor.edit(step.statement, [text.without(statement)], fixes, may_cause)
-    if len((step.after or {}).get("wires") or ()) > 1 and any(
+    if is_alone:
+        return editor.edit(step.statement, [text.without(statement)], fixes, may_cause)
+    if not passes_on or source is None:
+        return False
+    # What follows a further output cannot follow the source, which may not have that output.
+    has_several_outputs = len((step.after or {}).get("wires") or ()) > 1
+    if has_several_outputs and any(
         each.id == id and each.port for each in editor.pending("unwire")
     ):
         return False

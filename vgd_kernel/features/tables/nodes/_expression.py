@@ -101,9 +101,11 @@ def value_of(scope: Scope, syntax: Syntax, *, is_rounded: bool = False) -> Value
     if _is_operator(syntax, "not") and (opposite := _opposite(syntax.parts[0])):
         return value_of(scope, opposite)
     parts = _operands(scope, syntax, is_rounded=is_rounded or syntax.value in ROUNDINGS)
-    for at, part in enumerate(syntax.parts if _is_operator(syntax, "and", "or", "not") else ()):
-        if part.form == "call" and part.value == "previous":
-            parts[at] = condition(scope, parts[at])  # "on and not previous(on)" holds in row 1 too
+    if _is_operator(syntax, "and", "or", "not"):
+        for at, part in enumerate(syntax.parts):
+            if part.form == "call" and part.value == "previous":
+                # "on and not previous(on)" holds in row 1 too
+                parts[at] = condition(scope, parts[at])
     if all(part.form == "constant" for part in syntax.parts):
         _warn_of_quoted_names(scope, syntax.parts)
     if syntax.form == "call":
@@ -192,6 +194,7 @@ def _opposite(claim: Syntax) -> Syntax | None:
 
 def _range_test(scope: Scope, syntax: Syntax, parts: Sequence[Value]) -> Value:
     """Test whether a value is between two bounds, or above the upper one, which may be a day."""
+    # "beyond" has no lower bound; see `_opposite`.
     value, *low, high = parts
     starts = [_compare(scope, ">=", value, each) for each in low]
     is_date = high.kind == "date" and value.kind in ("date", "text", "unknown")
@@ -206,7 +209,8 @@ def _is_day(scope: Scope, syntax: Syntax) -> bool:
     if (value := value_of(scope, syntax)).kind == "number":
         return bool(operand(scope, value).is_whole)
     if syntax.form in ("call", "operator") and syntax.value in _KEEP_DAYS:
-        return all(_is_day(scope, part) for part in syntax.parts[syntax.value == "if" :])
+        operands = syntax.parts[1:] if syntax.value == "if" else syntax.parts  # not its condition
+        return all(_is_day(scope, part) for part in operands)
     date = scope.to("date", value) if value.kind == "date" else value
     is_typed_out = bool(re.fullmatch(r"\d{4}-\d\d-\d\d", str(date.constant)))
     return date.is_day or is_typed_out or _cell_type(scope, replace(value, kind="text")) == "date"
@@ -219,6 +223,7 @@ def operate(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None =
         FieldError: The operands do not suit it.
     """
     if sign in ("and", "or", "not") and any(map(scope.may_be_empty, parts)):
+        # The result has two forms: as a value it may be missing, and as a condition it is not.
         strict = operate(scope, sign, [condition(scope, part) for part in parts])
         joint = " | " if sign == "or" else " & "
         code = joint.join(map(scope.nullable, parts))
@@ -273,6 +278,7 @@ def _binary(scope: Scope, sign: str, parts: Sequence[Value], span: Span | None) 
                 f'The text in "{name}" looks like numbers, so + adds it; with other rows it may '
                 "join the strings. Use concat(…) to join them, or number(…) to add them."
             )
+    # Decimals are handled before the general case, in which they would become floats.
     if sign in ("+", "-", "*") and (left.is_decimal or right.is_decimal):
         return scope.decimal_math(left, sign, right)
     if sign == "%" and (left.is_decimal or right.is_decimal) and right.constant != 0:
@@ -297,12 +303,13 @@ def condition(scope: Scope, value: Value) -> Value:
 
 def _joins_texts(scope: Scope, *values: Value) -> bool:
     """Return whether ``+`` concatenates strings rather than adding numeric text."""
-    return any(
+    has_words = any(
         value.kind == "text"
         and not value.is_numeral
         and (value.column is None or not looks_like_numbers(scope.table, value.column))
         for value in values
-    ) and all(value.kind != "number" or value.column is not None for value in values)
+    )
+    return has_words and all(value.kind != "number" or value.column is not None for value in values)
 
 
 def _with_duration(scope: Scope, sign: str, left: Value, right: Value, span: Span | None) -> Value:
@@ -315,7 +322,8 @@ def _with_duration(scope: Scope, sign: str, left: Value, right: Value, span: Spa
             f"Cannot use {sign} with a duration here", "Convert it with hours(…).", span
         )
     is_scaled = sign == "*" or (sign in ("/", "//") and right.kind == "number")
-    left, right = scope.to("duration", left), scope.to("number" if is_scaled else "duration", right)
+    left = scope.to("duration", left)
+    right = scope.to("number" if is_scaled else "duration", right)
     is_ratio = sign in ("/", "//") and not is_scaled
     factor = right.within()
     if is_scaled and not right.is_single:
@@ -346,11 +354,14 @@ def _calculate(scope: Scope, sign: str, left: Value, right: Value, span: Span | 
         left = replace(left, is_whole=isinstance(fixed, int))  # 2 ^ -1 is not
     else:
         right = _right_operand(scope, sign, left, right)
+    # These decide which operands need parentheses. A power groups from the right, and the other
+    # operators from the left, as in a - (b - c).
     before, behind = (Binding.ATOM, Binding.SIGN) if sign == "**" else (binding, binding + 1)
 
     def write(first: Value) -> str:
         return f"{first.within(before)} {sign} {right.within(behind)}"
 
+    # NumPy's integers wrap around silently, so the largest possible result is tracked.
     bound = None
     if left.is_whole and right.is_whole and sign != "/":
         if fixed is UNDEFINED:
@@ -393,9 +404,11 @@ def _fold_constants(
         raise scope.wrong(
             "The result is not a finite number", "Use smaller or different values.", span
         )
+    # Near the limit of 64-bit integers, the result stays a float.
     if abs(fixed) >= 2**62:
         return fixed, True
     fixed = work(left, right)
+    # Constants go through the same helpers as columns, so that both round alike.
     if isinstance(fixed, float) and sign in (*_DECIMAL_SIGNS, "**"):
         parts = (fixed, "*", 1) if sign == "**" else (left, sign, right)
         return float(functions()["float_math"](*parts)), True
@@ -481,11 +494,13 @@ def _add_local_days(scope: Scope, date: Value, sign: str, count: Value) -> Value
 
 
 def _compare(scope: Scope, sign: str, left: Value, right: Value) -> Value:
+    # The cases below expect the column on the left. They go from special types to general ones.
     if left.is_single and not right.is_single:
         left, right, sign = right, left, _MIRRORED[sign]
     if right.constant is None and sign in ("==", "!="):
         empty = is_empty(scope, [left])
         return empty if sign == "==" else operate(scope, "not", [empty])
+    # Ordered categories compare by their declared rank, not by their text.
     if sign not in ("==", "!=") and (order := scope.shared_order([left, right])):
         code = f"{scope.ranks(left, order)} {sign} {scope.ranks(right, order)}"
         return Value(code, "boolean", Binding.COMPARISON)
@@ -524,9 +539,12 @@ def _compare_with_operator(scope: Scope, sign: str, left: Value, right: Value) -
         if sign in ("==", "!="):
             left = Value(f"{left.within()}.dt.normalize()", "date")
         elif sign in ("<=", ">") and day < datetime.date.max:
-            sign, day = "<" if sign == "<=" else ">=", day + datetime.timedelta(days=1)
+            # "Up to a day" means "before the next one".
+            sign = "<" if sign == "<=" else ">="
+            day += datetime.timedelta(days=1)
         right = constant(day.isoformat())
     code = f"{left.within(Binding.SUM)} {sign} {right.within(Binding.SUM)}"
+    # Nullable columns compare to NA, which must become false, or true for "!=".
     if scope.may_be_na or scope.may_gain_na:
         return Value(f"({code}).fillna({sign == '!='})", "boolean")
     return Value(code, "boolean", Binding.COMPARISON)
@@ -602,6 +620,7 @@ def _needs_all_digits(scope: Scope, *values: Value) -> bool:
         return False
     for each in values:
         fixed = read_number(each.constant) if isinstance(each.constant, str) else each.constant
+        # From 2**53 on, a float cannot tell neighboring integers apart.
         is_long = isinstance(fixed, int | float) and abs(fixed) >= 2**53
         if is_long or each.is_decimal or (each.kind == "text" and each.column is not None):
             return True
@@ -637,6 +656,7 @@ def _membership(scope: Scope, value: Value, items: Sequence[Value]) -> Value:
     among = Value(code, "boolean")
     if len(filled) == len(items):
         return among
+    # The list has null, which stands for the empty cells.
     return operate(scope, "or", [among, is_empty(scope, [value])])
 
 

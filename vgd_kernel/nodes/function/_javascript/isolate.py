@@ -108,6 +108,12 @@ class _Work:
 
 
 class JavaScriptFunction:
+    """A running function node.
+
+    A call into the isolate costs more than a short function, so most of this class avoids calls
+    or shortens them. `_flush` is the general path; the fast path and the lookahead are shortcuts.
+    """
+
     _max_batch = MAX_BATCH
     _asks_for_contexts = False
 
@@ -139,6 +145,7 @@ class JavaScriptFunction:
         self._contexts: NodeContexts | None = None
         self._handler = handler or self.receive
         self._twin_of = twin_of
+        # If it is known which properties the code uses, only those are serialized.
         self._use = None if self._waits else use_of_msg(config.func)
         self._sent_use: MessageUse | None = None
         self._ahead = lookahead_for(config, self._source, self._use)
@@ -146,9 +153,11 @@ class JavaScriptFunction:
         self._queue: list[Message] = []
         self._ready = not config.initialize.strip()
         self._failed, self._last_error = False, ""
+        # The isolate refers to an input by its number, so that it need not send the input back.
         self._tokens: dict[int, Message] = {}
         self._timers: dict[int, Timer] = {}
         self._intervals: dict[int, Timer | None] = {}  # each with what keeps the run busy for it
+        # Such code may still work for an input after the call has returned.
         self._outlasts = self._waits or self._asks_for_contexts or "setTimeout" in self._source
         self._has_late_results = bool(config.libs or _LATE_RESULT.search(self._source))
         self._work: _Work | None = None  # the inputs that the running code works for
@@ -156,6 +165,7 @@ class JavaScriptFunction:
         self._ctx.watch_backlog(lambda: self._queue)
         self._links = LinkCalls(ctx, lambda *answer: self._enter({"answer": list(answer)}))
         self._cleared = True
+        # The next function of the chain, and the one that the isolate believes to be next.
         self._after: JavaScriptFunction | None = None
         self._known: JavaScriptFunction | None = None
         self._stale = False
@@ -245,6 +255,7 @@ class JavaScriptFunction:
         if self._is_routine and self._try_fast_path(msg):
             return
         self._queue.append(msg)
+        # Until On Start has finished, messages only wait; `_started` sends them.
         if self._ready:
             if self._batch_size > 1:  # async code must reach its first await one message at a time
                 self._queue += self._ctx.following(self._handler, self._batch_size - 1)
@@ -254,6 +265,7 @@ class JavaScriptFunction:
     def _try_fast_path(self, msg: Message) -> bool:
         """Try the fast path of `_flush`: a single flat message, with no state to synchronize."""
         ctx, bridge, use = self._ctx, self._bridge, self._use
+        # Each of these conditions would need more in the request than the message itself.
         if use is None or use is not self._sent_use or self._known or self._queue:
             return False
         if (
@@ -276,6 +288,7 @@ class JavaScriptFunction:
         first = bridge.numbers(1)
         self._tokens = {first: msg}
         bridge.originals[first] = msg
+        # The message is already JSON, so the request is put together as bytes.
         text = b'{"key":"%s","first":%d,%s"parts":[%s]}' % (self._name, first, current, part)
         if self._outlasts and (hold := ctx.hold(msg)):
             self._run_for_inputs(_Work([hold]), partial(self._call, [self], text))
@@ -303,6 +316,7 @@ class JavaScriptFunction:
         request = self._state_changes(run)
         if alone:
             request["alone"] = True
+        # After a call as simple as this, the next message may take the fast path.
         self._is_routine = len(run) == 1 and not (alone or self._keeps)
         if self._is_routine:
             self._wire_counts = self._ctx.wire_counts
@@ -314,7 +328,10 @@ class JavaScriptFunction:
             text = b'{"key":"%s","first":%d,%s}' % (self._name, first, parts)
         else:
             request |= {"key": self._key, "first": first}
+            # The parts are already JSON, so they are inserted before the closing brace.
             text = self._bridge.pack(request)[:-1] + b"," + parts + b"}"
+        # A value that lives in Node.js cannot enter the isolate, so the function moves there. The
+        # request is then never sent, and neither are its state changes.
         if (self._bridge.met_sidecar or self._reads_sidecar()) and self._twin_of:
             for node in run:
                 node._resend_state()
@@ -355,6 +372,7 @@ class JavaScriptFunction:
         run: list[JavaScriptFunction] = [self]
         while True:
             ctx = run[-1]._ctx
+            # A complete node must see each hop, so the chain ends where one listens.
             receiver = None if ctx.completion_heard else ctx.only_receiver
             after = getattr(receiver, "__self__", None)
             if not isinstance(after, JavaScriptFunction) or not after._inside(self._bridge):
@@ -444,6 +462,7 @@ class JavaScriptFunction:
         try:
             effects = self._isolate.enter(text, timeout_s=timeout_s, settle=settle)
         except NodeTimeoutError as error:
+            # The terminated call returned nothing, so a second one fetches the effects so far.
             rest: dict[str, Any] = {
                 "key": self._key,
                 "rest": timed_out(self._config.timeout_s(), error),
@@ -561,6 +580,7 @@ class JavaScriptFunction:
         try:
             ahead.run(msgs, first, lambda: self._isolate.enter(text, timeout_s=self._timeout_s))
         except NodeTimeoutError:
+            # A later message may be the slow one. The ordinary path reports the right one.
             self._ahead = None
             self._resend_state()
             self._isolate.enter(b'{"forget":true}')
@@ -573,27 +593,28 @@ class JavaScriptFunction:
     # carrying out effects
 
     def effect(self, kind: str, rest: list[Any]) -> None:
+        """Apply one effect. The scripts in ``javascript/prelude`` write its kind as a letter."""
         match kind:
-            case "s":
+            case "s":  # send
                 _send_result(self._ctx, self._tokens, *rest)
-            case "d":
+            case "d":  # an input is done
                 msg = self._tokens.pop(rest[0], None)
                 if handled := rest[1] or msg:
                     self._ctx.done(handled)
                 self._settle(rest[0])
-            case "f":
+            case "f":  # an input has failed
                 msg = self._tokens.pop(rest[0], {})
                 self._ctx.error(JavaScriptError(rest[1]), msg if rest[2] is None else rest[2])
                 self._settle(rest[0])
-            case "e":
+            case "e":  # an error, which finishes no input
                 error = JavaScriptError(rest[1])
                 self._last_error = str(error)
                 self._ctx.error(error, rest[2])
-            case "l":
+            case "l":  # log
                 self._log(*rest)
             case "N":  # warns of an unknown store
                 self._ctx.context("global").keys(store=rest[0])
-            case "u":
+            case "u":  # status
                 self._cleared = False
                 self._ctx.status(**status_arguments(rest[0]))
             case "t":
@@ -601,13 +622,13 @@ class JavaScriptFunction:
             case "x":
                 self._cancel_timer(rest[0])
                 self._settle(f"t{rest[0]}")
-            case "p":
+            case "p":  # messages that the isolate passed on itself
                 self._ctx.count_sent(0, rest[0])
-            case "q":
+            case "q":  # work is left for another call
                 self._ctx.next(self._enter, {"more": True})
-            case "r":
+            case "r":  # On Start has ended
                 self._started(rest[0])
-            case "k" | "j" | "C":
+            case "k" | "j" | "C":  # a link call, JSONata or a context commit
                 self._links.ask(kind, *rest)
 
     def _log(self, level: LogLevel, text: str | None, value: Any = None) -> None:
@@ -627,6 +648,7 @@ class JavaScriptFunction:
         begin: Callable[..., Timer] = self._ctx.every if repeat else self._ctx.after
         self._timers[id] = begin(delay_ms / 1000, self._fire, id, repeat)
         if repeat:
+            # An interval does not keep a run busy, but a one-shot timer does.
             wait = self._ctx.after(_FINITE_INTERVAL_S, lambda: None) if ends_itself else None
             self._intervals[id] = wait
         if self._work is not None and self._has_late_results and may_send and not repeat:
@@ -729,6 +751,7 @@ def _send_result(
     if snapshot is None:
         ctx.emit(result)
         return
+    # Sending only queues, so the first wire's object can still be given its later value.
     ctx.emit(snapshot)
     first, now = _first_of(snapshot), _first_of(result)
     if first is not None and now is not None:

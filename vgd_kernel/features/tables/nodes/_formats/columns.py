@@ -48,10 +48,12 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
     """
     if options.na_values:
         cells.columns = [without_markers(column, options.na_values) for column in cells.columns]
+    # Each column is first read on its own. One such as 1.200 or 01/02/2024 stays in doubt.
     typed = {column.name: type_column(column, options) for column in cells.columns}
     for name, rule in reading.rules.items():  # the columns that the file's parser has converted
         typed[name].rule = rule
 
+    # Only these rules count as evidence, so that the order of the columns does not matter.
     first_rules = [each.rule for each in typed.values()]
     for column in cells.columns:
         result = typed[column.name]
@@ -73,6 +75,7 @@ def type_columns(cells: Cells, options: Options, reading: Reading) -> dict[str, 
 def _settle(column: Column, rules: list[Rule], usual_decimal: str, options: Options) -> TypedColumn:
     """Convert an ambiguous column in the notation on which the file's other columns agree."""
     marks = [rule.decimal for rule in rules]
+    # The user's setting comes first, then the other columns, then what is usual for the file.
     decimal = options.decimal or _agreed(marks)
     if usual_decimal and not any(marks) and not count(matches(column.texts, ",")):
         decimal = usual_decimal
@@ -113,6 +116,7 @@ def _keep_strings_distinct(column: Column, typed: TypedColumn, reading: Reading)
             return replace(as_text(column), remark=remark)
         reading.spellings[column.name] = pc.unique(column.texts)
     elif rule.decimal == "." and not rule.unit and typed.values.type == pa.float64():
+        # 3.1 and 3.10 become one float, and they may be in different files.
         reading.fractions[column.name] = fractions_of(all_texts(column))
     return typed
 
@@ -138,6 +142,7 @@ def borrowed_order(rule: Rule, examples: Iterable[Rule]) -> str:
     """Return a caveat if the day and month order was inferred from dates in another notation."""
 
     def notation(each: Rule) -> set[str]:
+        # Without day, month and time, what remains of a format is its separators and year.
         return {re.sub(r"%[dm]", "", re.split("[ T]", text)[0]) for text in each.formats}
 
     shown = {text for each in examples if each.order for text in notation(each)}
@@ -165,6 +170,7 @@ def to_series(values: Any) -> pd.Series[Any]:
         return pd.Series(values, dtype=object)
     if is_held(values.type) and values.type != pa.null():
         return pd.Series(pd.arrays.ArrowExtensionArray(values))
+    # By default, Arrow turns integers with gaps into floats, which round long ones.
     with_gaps = {pa.int64(): pd.Int64Dtype(), pa.bool_(): pd.BooleanDtype()}
     series: pd.Series[Any] = values.to_pandas(
         types_mapper=with_gaps.get if values.null_count else None

@@ -52,6 +52,7 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
     """
     parts: list[Part] = []
     try:
+        # Later steps may read a file again, so temporary copies stay until all are done.
         with tempfile.TemporaryDirectory(prefix="vgd-table-") as scratch:
             for source in sources_of(location, Path(scratch), options):
                 if options.most_rows and sum(len(p.frame) for _, p in parts) >= options.most_rows:
@@ -59,11 +60,12 @@ def read_parts(location: str | bytes, options: Options) -> list[Part]:
                     break
                 options.progress(f"reading {source.label}")
                 parts += _sheets(source, options) or [(source, read_source(source, options))]
-            if parts[1:]:
+            if len(parts) > 1:
                 parts = reconcile(parts, options)
             empty_text_markers(parts, options, Path(scratch), read_source)
             readings = [reading for _, reading in parts]
             readings[0].warnings += merge_warnings(readings, partial(_strings, parts, options))
+            # This comes last, because another file may have settled an ambiguous column.
             if options.is_strict:
                 for source, part in parts:
                     _refuse_ambiguous(source, part, options)
@@ -93,6 +95,7 @@ def _sheets(source: Source, options: Options) -> list[Part]:
         if options.sheet != "*" or format_of(source, options) != "excel":
             return []
         names, hidden, every = filled_sheets(source.path)
+    # If no visible sheet has cells, the first one is read, so that there is always a part.
     sheets = [replace(source, sheet=name) for name in names or every[:1]]
     parts = [(sheet, read_source(sheet, options)) for sheet in sheets]
     if empty := [name for name in every if name not in names + hidden]:
@@ -100,6 +103,7 @@ def _sheets(source: Source, options: Options) -> list[Part]:
     if hidden:
         advice = 'To read one, enter its name in "Sheet or table".'
         parts[0][1].warnings.append(f"Hidden sheets were skipped: {listed(hidden)}. {advice}")
+    # The column with the sheet's name must not collide with a column of any sheet.
     taken = dict.fromkeys(name for _, part in parts for name in part.frame.columns)
     column = unique_names([*taken, "sheet"])[-1]
     return [

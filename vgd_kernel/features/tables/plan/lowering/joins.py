@@ -1,4 +1,8 @@
-"""Translates table joins and appends to polars. Joins compare hidden copies of the keys."""
+"""Translates table joins and appends to polars. Joins compare hidden copies of the keys.
+
+The result must equal that of pandas in its rows, their order, its types and its warnings. Where
+that depends on the data, a `Check` measures it during the query, and its judge raises `NotLowered`.
+"""
 
 from __future__ import annotations
 
@@ -56,6 +60,8 @@ def lower_append(step: TableStep, *tables: Query) -> Query:
     varying = [x for x in kinds if len(set(map(_value_type, dtypes[x]))) > 1]
     if not varying:
         return _appended(tables)
+    # The step's warnings about the samples hold for the whole tables, unless one is empty or has an
+    # empty column.
     warnings = step.apply(*samples)[1]
     filled = pl.selectors.by_name(varying, require_all=False).count()
 
@@ -83,8 +89,11 @@ def _widened(table: Query, name: str, kind: pl.DataType | None) -> Query:
     if own == kind:
         return table
     if (own.is_integer() or own.is_decimal()) and (kind == pl.Float64 or kind.is_decimal()):
-        is_exact = isinstance(kind, pl.Decimal)
-        digits = 37 - getattr(kind, "scale", 0) if is_exact else 15 - getattr(own, "scale", 0)
+        # The cast is exact only below a size: a decimal has 38 digits, and a float 15.
+        if isinstance(kind, pl.Decimal):
+            digits = 37 - getattr(kind, "scale", 0)
+        else:
+            digits = 15 - getattr(own, "scale", 0)
         checks = [refuse_if((column.cast(pl.Float64).abs() >= 10.0**digits).sum(), reason)]
     elif own not in _LOCAL_TIMES or kind not in _LOCAL_TIMES:
         raise NotLowered(reason)
@@ -111,24 +120,17 @@ def with_time_keys(
     step: TableStep, first: pd.DataFrame | None, lookup: pd.DataFrame
 ) -> pd.DataFrame:
     """Parse the text keys of a lookup table that meet times of day, as the join would."""
-    is_lookup = getattr(step, "how", "") in (
-        "inner",
-        "left",
-        "semi",
-        "anti",
-    )  # its keys are dropped
-    if first is None or not (is_lookup and isinstance(step, JoinTables)):
+    if first is None or not isinstance(step, JoinTables):
         return lookup
-    keys = {x.column: x.other or x.column for x in step.keys if x.column} or {
-        x: x for x in first.columns
-    }
+    if step.how not in ("inner", "left", "semi", "anti"):  # only these drop the lookup's keys
+        return lookup
+    keys = {key.column: key.other or key.column for key in step.keys if key.column}
+    if not keys:  # the join then uses the columns that both tables have
+        keys = {name: name for name in first.columns}
     for name, other in keys.items():
-        if (
-            name in first
-            and other in lookup
-            and is_time_of_day(first[name])
-            and is_text(lookup[other])
-        ):
+        if name not in first or other not in lookup:
+            continue
+        if is_time_of_day(first[name]) and is_text(lookup[other]):
             spans = key_pair(first[name], lookup[other])[1]
             if has_clocks(lookup[other]) and spans.count() == lookup[other].count():
                 lookup = lookup.assign(**{other: spans})
@@ -143,6 +145,8 @@ def lower_join(step: JoinTables, left: Query, right: Query) -> Query:
         Table("first", parsable(step, left.sample)),
         Table(TABLE, parsable(step, right.sample)),
     ]
+    # The options are read from the step's pandas code, so that both executors choose the same keys
+    # and column names.
     match parse_python(step.statements(tables, "first").lines[-1]).body:
         case [ast.Assign(value=ast.Call(ast.Name("join_rows"), [_, second], keywords))]:
             options = {str(each.arg): ast.literal_eval(each.value) for each in keywords}
@@ -185,20 +189,16 @@ def _join(
     has_text = any(is_text(probe[name]) for probe in probes for name in on)
     checks = JoinChecks(step, on, has_text=has_text, is_second_large=_is_far_smaller(*tables))
     pairs = [_key_pair(probes, name, ignore, is_merged=how in ("right", "outer")) for name in on]
-    left, right = (
-        Query(
-            _adding({key: pair[side] for key, pair in zip(checks.keys, pairs, strict=True)}),
-            [tables[side]],
-            reads=frozenset(on),
-            checks=checks.empty_keys(which, probes[side])
-            + [
-                _has_integers(x)
-                for x in on
-                if is_text(probes[side][x]) and not is_text(probes[1 - side][x])
-            ],
-        )
-        for side, which in enumerate(("first", "second"))
-    )
+
+    def with_keys(side: int, which: str) -> Query:
+        """Add the hidden keys, so that converting them leaves the visible columns unchanged."""
+        own, other = probes[side], probes[1 - side]
+        keys = {key: pair[side] for key, pair in zip(checks.keys, pairs, strict=True)}
+        mixed = [name for name in on if is_text(own[name]) and not is_text(other[name])]
+        key_checks = checks.empty_keys(which, own) + [_has_integers(name) for name in mixed]
+        return Query(_adding(keys), [tables[side]], reads=frozenset(on), checks=key_checks)
+
+    left, right = with_keys(0, "first"), with_keys(1, "second")
     left_names, right_names = (
         [name for name in probe.columns if name not in on] for probe in probes
     )
@@ -210,6 +210,8 @@ def _join(
     if how in ("left", "outer"):
         joined = _gaining_gaps(joined, right_names, pl.col(MATCHED).null_count())
     if how == "outer":
+        # An outer join is the left join plus the unmatched rows of the second table. Like pandas,
+        # it sorts by the keys; rows of the second table without a key come last.
         rest = _gaining_gaps(_matched(right, left, checks, "anti"), left_names, pl.len())
         rest = Query(_adding({_KEYLESS: _is_keyless(checks.keys)}), [rest])
         is_last = pl.col(_KEYLESS).fill_null(value=False)
@@ -241,13 +243,15 @@ def _right_join(
 def _key_pair(
     probes: Sequence[pd.DataFrame], name: str, ignore: Sequence[str], *, is_merged: bool
 ) -> list[pl.Expr]:
+    """Return a key of both tables in one type.
+
+    With ``is_merged``, the result has keys from both tables, so their types must be equal already.
+    """
     first, second = (probe[name] for probe in probes)
     is_same = first.dtype == second.dtype and kind_of(first) == kind_of(second)
     if is_same or not is_merged:
-        if not ignore and {"text" if is_text(x) else x.dtype.kind for x in (first, second)} == {
-            "text",
-            "i",
-        }:
+        kinds = {"text" if is_text(each) else each.dtype.kind for each in (first, second)}
+        if not ignore and kinds == {"text", "i"}:
             return [pl.col(name).cast(pl.String)] * 2
         if is_text(first) and is_text(second):
             code = Table(TABLE).column(name)
@@ -301,18 +305,24 @@ def _sorts_afterwards(left: Query, right: Query) -> bool:
 
 
 def _matched(left: Query, right: Query, checks: JoinChecks, how: Any) -> Query:
-    keys, unused, is_filter = checks.keys, [*checks.names, LABEL], how in ("semi", "anti")
-    is_second_large, sorts = _is_far_smaller(left, right), _sorts_afterwards(left, right)
+    """Return the join on the hidden keys, with its rows in the order of the first table."""
+    keys = checks.keys
+    unused = [*checks.names, LABEL]
+    is_filter = how in ("semi", "anti")
+    is_second_large = _is_far_smaller(left, right)
+    sorts = _sorts_afterwards(left, right)
 
     def operation(first: pl.LazyFrame, second: pl.LazyFrame) -> pl.LazyFrame:
         if is_second_large:  # polars holds the second table, so give it only the matches
             second = second.join(first.select(keys), keys, "semi", maintain_order="left")
+        # The flag tells a row without a match from a match whose cells are empty.
         second = second.drop(unused, strict=False).with_columns(pl.lit(True).alias(MATCHED))
         if is_filter:
             return first.join(second, keys, how, maintain_order="left")
         if sorts:
             rows = first.with_row_index(_ROWS[0]).join(second.with_row_index(_ROWS[1]), keys, how)
             left_row, right_row = (pl.col(name).fill_null(0).cast(pl.UInt64) for name in _ROWS)
+            # Two 32-bit row numbers make one sort key.
             return rows.sort(left_row * 2**32 + right_row).drop(_ROWS)
         return first.join(second, keys, how, maintain_order="left_right", build_side="force_right")
 
@@ -327,6 +337,7 @@ def _matched(left: Query, right: Query, checks: JoinChecks, how: Any) -> Query:
 
 
 def _gaining_gaps(query: Query, names: Sequence[str], unmatched: pl.Expr) -> Query:
+    """Make columns nullable, but only if the data has a row without a match, as in memory."""
     changes = dict.fromkeys(names, nullable)
 
     def judge(evidence: Evidence) -> list[str]:
