@@ -43,9 +43,9 @@ def __getattr__(name: str) -> Any:
     module = _CORE_NAMES.get(name) or _public_names().get(name)
     if module is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-    from vgd_kernel.toolkit.python.garbage import without_collector
+    from vgd_kernel.toolkit.python.garbage import importing
 
-    with without_collector():
+    with importing():
         return getattr(importlib.import_module(module), name)
 
 

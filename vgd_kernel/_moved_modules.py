@@ -21,12 +21,28 @@ NamedT = TypeVar("NamedT")
 
 
 @cache
-def _rows() -> dict[str, list[str]]:
+def _table() -> str:
     from pathlib import Path
 
-    lines = Path(__file__).with_name("moved_modules.txt").read_text("utf-8").splitlines()
-    rows = (line.split() for line in lines if line and not line.startswith("#"))
-    return {_full_path(row[0]): row[1:] for row in rows}
+    return Path(__file__).with_name("moved_modules.txt").read_text("utf-8")
+
+
+def _row(module: str) -> list[str]:
+    """Return the words after a module. Most processes need two rows, so this parses only one."""
+    if not module.startswith((_ROOT, _SERVER)):
+        return []
+    _, _, rest = _table().partition(f"\n{module.removeprefix(_ROOT)} ")
+    return rest.partition("\n")[0].split()
+
+
+def _paths_in(words: Sequence[str]) -> tuple[str, ...]:
+    return tuple(_full_path(word) for word in words if "=" not in word)
+
+
+@cache
+def _homes(old: str) -> tuple[str, ...]:
+    """Return the modules that have the names of an old one; none if it has not moved."""
+    return _paths_in(_row(old))
 
 
 def _full_path(path: str) -> str:
@@ -36,16 +52,14 @@ def _full_path(path: str) -> str:
 @cache
 def moved() -> dict[str, tuple[str, ...]]:
     """Return each old module with the modules that define its names now."""
-    return {
-        old: tuple(_full_path(word) for word in words if "=" not in word)
-        for old, words in _rows().items()
-        if "=" not in words[0]
-    }
+    rows = (line.split() for line in _table().splitlines() if line and not line.startswith("#"))
+    return {_full_path(old): _paths_in(words) for old, *words in rows if "=" not in words[0]}
 
 
+@cache
 def renamed(module: str) -> dict[str, str]:
     """Return a map from the old to the current names of a module's renamed definitions."""
-    return dict(word.split("=") for word in _rows().get(module, ()) if "=" in word)
+    return dict(word.split("=") for word in _row(module) if "=" in word)
 
 
 @cache
@@ -60,9 +74,9 @@ def keep_moved_names(module: str) -> None:
     """Give a module a ``__getattr__`` that resolves its moved and renamed names."""
 
     def look_up(name: str) -> Any:
-        if name == "__all__" and module in moved():
+        if name == "__all__" and _homes(module):
             return [each for home in _successors(module) for each in vars(home) if each[0] != "_"]
-        if not (name.startswith("_") or f"{module}.{name}" in moved()):
+        if not (name.startswith("_") or _homes(f"{module}.{name}")):
             if name in renamed(module):
                 return getattr(sys.modules[module], renamed(module)[name])
             for home in _successors(module):
@@ -75,7 +89,7 @@ def keep_moved_names(module: str) -> None:
 
 def _successors(old: str) -> Iterator[ModuleType]:
     """Import the successors of an old module, and give them their old names."""
-    for name in moved().get(old, ()):
+    for name in _homes(old):
         home = importlib.import_module(name)
         if renamed(name):
             keep_moved_names(name)
@@ -107,9 +121,9 @@ class MovedModules:
         if not name.startswith((_ROOT, _SERVER)):
             return None
         current = PathFinder.find_spec(name, path, target)
-        if (current and current.origin) or name not in moved():
+        if (current and current.origin) or not _homes(name):
             return current
-        is_package = any(old.startswith(f"{name}.") for old in moved())
+        is_package = f"\n{name.removeprefix(_ROOT)}." in _table()
         # `python -m` puts the origin in sys.argv[0], where libraries expect a string
         return ModuleSpec(name, self, origin=name, is_package=is_package)  # type: ignore[arg-type]
 
@@ -122,14 +136,14 @@ class MovedModules:
         A package is always a view. With the new package's ``__path__``, Python would load the
         modules in it a second time, under their old names.
         """
-        if len(moved()[module.__name__]) == 1 and not hasattr(module, "__path__"):
+        if len(_homes(module.__name__)) == 1 and not hasattr(module, "__path__"):
             sys.modules[module.__name__] = next(_successors(module.__name__))
         else:
             keep_moved_names(module.__name__)
 
     def get_code(self, name: str) -> CodeType | None:
         """Return the code that ``python -m`` runs for an old path."""
-        home = moved()[name][0]
+        home = _homes(name)[0]
         spec: Any = importlib.util.find_spec(home)
         code: CodeType | None = spec.loader.get_code(home)
         return code

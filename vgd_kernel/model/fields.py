@@ -29,7 +29,6 @@ from vgd_kernel._moved_modules import keep_moved_names
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.errors import ExpressionError, explained
 from vgd_kernel.model.node import TOLERANT, WARNING_TYPE
-from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.js.values import number_text, to_number, truthy
 from vgd_kernel.toolkit.values import paths
 from vgd_kernel.toolkit.values.typed_inputs import (
@@ -140,6 +139,8 @@ def check_input(value: Any, type: str, *, what: str = "value") -> None:
         if type in ("msg", "flow", "global"):
             paths.parse_message_path(split_store(text)[1])
         elif type == "jsonata":
+            from vgd_kernel.toolkit.js.jsonata import compile_jsonata  # slow to import
+
             compile_jsonata(text)
         elif type == "json":
             parse_json(text)

@@ -29,14 +29,12 @@ from vgd_kernel.model.registry import has_type
 from vgd_kernel.model.revisions.difference import differences
 from vgd_kernel.notebook import cell_runs, job_flows
 from vgd_kernel.notebook.cells.recorder import recorded
-from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
 from vgd_kernel.notebook.drawn.notebook import (
     Notebook,
     notebook_elsewhere,
     running_cell,
     this_notebook,
 )
-from vgd_kernel.notebook.drawn.overrides import listing
 from vgd_kernel.notebook.edit_mode import CODE_ONLY, EditMode
 from vgd_kernel.notebook.front_ends import MarimoCell, reconnect
 from vgd_kernel.notebook.node_ref import (
@@ -55,10 +53,7 @@ from vgd_kernel.system.host import whole_environment
 from vgd_kernel.toolkit.builder.defaults import first_tab, free_id, free_position, new_tab
 from vgd_kernel.toolkit.builder.names import resolve_type
 from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
-from vgd_kernel.toolkit.convert.python_script import python_script, run_script
 from vgd_kernel.toolkit.convert.snippet import from_snippet, to_snippet
-from vgd_kernel.toolkit.convert.svg import draw
-from vgd_kernel.toolkit.convert.to_notebook import notebook_of
 from vgd_kernel.toolkit.runtime.notebook_variables import (
     VARIABLE_TYPE,
     Variables,
@@ -72,6 +67,7 @@ if TYPE_CHECKING:
     from vgd_kernel.notebook.canvas_backend import CanvasBackend
     from vgd_kernel.notebook.cells.program import Program
     from vgd_kernel.notebook.cells.rerun import Reruns
+    from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
     from vgd_kernel.notebook.flow import Flow
     from vgd_kernel.notebook.live_run import LiveRun, Mode, State
     from vgd_kernel.notebook.outputs import FlowOutputs
@@ -287,6 +283,8 @@ class BaseFlow(FlowDocument):
 
     def to_python(self) -> str:
         """Return a Python script that rebuilds the flow, and runs it when executed directly."""
+        from vgd_kernel.toolkit.convert.python_script import python_script, run_script
+
         self.settle()
         script = python_script(self._shareable(), self.name, self.registry)
         run = textwrap.indent(run_script(self), "    ")
@@ -304,6 +302,8 @@ class BaseFlow(FlowDocument):
         Raises:
             FlowError: No path was given, and the default would overwrite the running notebook.
         """
+        from vgd_kernel.toolkit.convert.to_notebook import notebook_of
+
         self.settle()
         file = Path(path or f"{self.name}.ipynb")
         running = this_notebook()
@@ -579,6 +579,8 @@ class BaseFlow(FlowDocument):
     @property
     def edits(self) -> FlowEdits:
         """The canvas changes made since the code built the flow."""
+        from vgd_kernel.notebook.drawn.flow_edits import FlowEdits
+
         self.take_edits()
         return FlowEdits(self._edit_mode.tracker)
 
@@ -756,6 +758,8 @@ class BaseFlow(FlowDocument):
 
     def svg(self) -> str:
         """Return the flow as an SVG image."""
+        from vgd_kernel.toolkit.convert.svg import draw
+
         self.take_edits()
         mode = self._edit_mode
         return draw(self, self.registry, overrides=mode.overrides(), is_automatic=mode.is_automatic)
@@ -785,6 +789,8 @@ class BaseFlow(FlowDocument):
         return output_of(cast("Flow", self))
 
     def __repr__(self) -> str:
+        from vgd_kernel.notebook.drawn.overrides import listing
+
         nodes = sum("wires" in entry for entry in self)
         return f'<Flow "{self.name}": {nodes} nodes>' + listing(self._edit_mode.overrides())
 

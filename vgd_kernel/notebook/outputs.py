@@ -23,7 +23,6 @@ from vgd_kernel.notebook.loop import engine_loop
 from vgd_kernel.notebook.node_values import Side
 from vgd_kernel.notebook.pinning import report_pins, with_usable_pins
 from vgd_kernel.notebook.run_warnings import PrintedWarnings
-from vgd_kernel.notebook.upstream_steps import EarlierResult, UpstreamSteps, plan_upstream_steps
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.services.inspection.node_data import NodeData
 from vgd_kernel.services.result_cache import ResultStore, RunResults
@@ -34,6 +33,7 @@ from vgd_kernel.toolkit.units.times import Duration, to_seconds
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.base_flow import BaseFlow
+    from vgd_kernel.notebook.upstream_steps import EarlierResult, UpstreamSteps
 
 
 class FlowOutputs:
@@ -121,6 +121,8 @@ class FlowOutputs:
 
     def _compute(self, node: str, side: Side, timeout_s: Duration) -> NodeData:
         """Return the data of an earlier run if it is still valid, or else run the steps."""
+        from vgd_kernel.notebook.upstream_steps import plan_upstream_steps
+
         flow = self._flow
         flow.settle()
         id = node_values.running_id(flow, node)
@@ -142,6 +144,8 @@ class FlowOutputs:
 
     def _earlier_results(self) -> dict[str, EarlierResult]:
         """Return the data of the nodes that have run. Call it on the engine's thread."""
+        from vgd_kernel.notebook.upstream_steps import EarlierResult
+
         flow = self._flow
         now = definitions_of(flow)
         before = {then: definitions_of(then) for then in set(self._ran_as.values())}

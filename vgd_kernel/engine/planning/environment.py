@@ -20,7 +20,6 @@ from vgd_kernel.model.document.expand import Expanded, environment_pairs
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.message import UNDEFINED, clone_value
-from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.js.values import to_text
 from vgd_kernel.toolkit.security.redaction import conceal
 from vgd_kernel.toolkit.values.typed_inputs import constant_input, with_exact_integer
@@ -95,6 +94,8 @@ class Scope:
                 case "json":
                     return json.loads(str(value))
                 case "jsonata":
+                    from vgd_kernel.toolkit.js.jsonata import compile_jsonata  # slow to import
+
                     return compile_jsonata(
                         str(value), cast("Context", _ParentScopes(self._parent))
                     )({})

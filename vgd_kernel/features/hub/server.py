@@ -3,7 +3,7 @@
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.control.embedded import EmbeddedCluster
 from vgd_kernel.features.deployments.service import Deployments
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import SpaceSettings
 from vgd_kernel.features.hub.usage.meter import Meter
 from vgd_kernel.features.hub.usage.service import Usage
 from vgd_kernel.features.jobs.running.runner import Runner

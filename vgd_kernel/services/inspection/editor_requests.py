@@ -17,8 +17,6 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.model.registry import Registry
 from vgd_kernel.model.services import ConfigNodes
 from vgd_kernel.services.inspection.questions import Ask
-from vgd_kernel.toolkit.convert.python_script import python_script
-from vgd_kernel.toolkit.convert.svg import draw
 from vgd_kernel.toolkit.python.libraries import need_libraries
 from vgd_kernel.toolkit.runtime.folders import folder_of
 from vgd_kernel.toolkit.runtime.service_lookup import service_finder
@@ -35,6 +33,9 @@ class SecretWriter(Protocol):
 
 
 def export_questions(registry: Registry) -> Mapping[str, Ask]:
+    from vgd_kernel.toolkit.convert.python_script import python_script
+    from vgd_kernel.toolkit.convert.svg import draw
+
     def picture(flow: Sequence[Mapping[str, Any]], tab: str = "") -> str:
         """Return a flow, or one tab of it, as SVG."""
         return draw(FlowDocument(flow), registry, tab=tab)

@@ -25,7 +25,6 @@ from vgd_kernel.model.services import JavaScript
 from vgd_kernel.services.javascript.direct import DirectV8
 from vgd_kernel.services.javascript.libraries import load_library, part
 from vgd_kernel.services.javascript.native import Native, native
-from vgd_kernel.services.javascript.portable_isolate import PostedV8
 from vgd_kernel.services.javascript.v8 import V8, EndedError, address_space_problem, missing
 from vgd_kernel.services.javascript.watchdog import Watchdog
 
@@ -65,6 +64,8 @@ def _new_v8(memory_bytes: int) -> V8:
     Raises:
         PlatformError: mini-racer is missing or unsupported, or V8 would crash this process.
     """
+    from vgd_kernel.services.javascript.portable_isolate import PostedV8
+
     if why := address_space_problem():
         raise PlatformError(why)
     try:

@@ -23,7 +23,6 @@ from typing import Any, NamedTuple, TypeVar
 
 from vgd_kernel.model.document.wiring import wires_of
 from vgd_kernel.toolkit.distribution.shared_state import Entry, texts_in, uses_global
-from vgd_kernel.toolkit.js.jsonata_selectors import Formula
 from vgd_kernel.toolkit.js.subset import (
     KEY,
     MESSAGE,
@@ -329,6 +328,8 @@ def _sets_index(entry: Entry) -> bool:
 
 def _without_formulas(fields: Any) -> Any:
     """Return a node or rule without the type fields of JSONata that Python evaluates exactly."""
+    from vgd_kernel.toolkit.js.jsonata_selectors import Formula
+
     if not isinstance(fields, Mapping):
         return fields
     return {

@@ -13,10 +13,10 @@ from importlib import import_module
 from importlib.util import find_spec
 from pathlib import Path
 from threading import Event, Thread, current_thread, main_thread
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.model.errors import REST_RUNS, NodeConfigError, Problem
-from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.python.garbage import importing
 
 if TYPE_CHECKING:
     from importlib.metadata import EntryPoint
@@ -34,15 +34,14 @@ def entry_points(group: str) -> list[EntryPoint]:
     for folder in sys.path:
         with contextlib.suppress(OSError):
             versions.append((folder, Path(folder).stat().st_mtime_ns))
-    return [point for point in _entry_points(*versions) if point.group == group]
+    return list(_entry_points(*versions).select(group=group))
 
 
 @lru_cache(maxsize=1)
-def _entry_points(*_versions: object) -> list[EntryPoint]:
+def _entry_points(*_versions: object) -> Any:
     from importlib.metadata import entry_points
 
-    points = entry_points()
-    return [point for group in points.groups for point in points.select(group=group)]
+    return entry_points()  # its class depends on the version of Python
 
 
 def is_image() -> bool:
@@ -153,5 +152,5 @@ def load_on_lasting_thread(name: str) -> None:
 
 
 def _load(name: str) -> None:
-    with contextlib.suppress(ImportError), without_collector():  # its user reports the error
+    with contextlib.suppress(ImportError), importing():  # its user reports the error
         import_module(name)

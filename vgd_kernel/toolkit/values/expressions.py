@@ -9,7 +9,6 @@ from typing import Any, Literal
 
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.model.message import Message
-from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.python.syntax import parse_python
 
 Language = Literal["python", "jsonata"]
@@ -30,6 +29,8 @@ def compile_expression(
     Raises:
         ExpressionError: It has a syntax error or uses an undefined name.
     """
+    from vgd_kernel.toolkit.js.jsonata import compile_jsonata
+
     if language == "jsonata":
         return compile_jsonata(text)
     try:

@@ -24,7 +24,6 @@ from vgd_kernel.model.context import DEFAULT_STORE, Context
 from vgd_kernel.model.errors import ExpressionError, NodeConfigError, ThrownError, field_problem
 from vgd_kernel.model.message import UNDEFINED, Message, copier
 from vgd_kernel.toolkit.js.json_errors import json_error
-from vgd_kernel.toolkit.js.jsonata import compile_jsonata
 from vgd_kernel.toolkit.js.libraries import MomentLibrary
 from vgd_kernel.toolkit.js.regex import compile_regex
 from vgd_kernel.toolkit.js.values import to_iso, to_number, to_text
@@ -222,6 +221,8 @@ def _compile_input(value: Any, type: str, ctx: Context) -> Evaluate:
     if type in ("flow", "global"):
         return _context_get("flow" if type == "flow" else "global", to_text(value), ctx)
     if type == "jsonata":
+        from vgd_kernel.toolkit.js.jsonata import compile_jsonata  # slow to import
+
         return compile_jsonata(to_text(value), ctx)
     if type == "env":
         return _environment(to_text(value), ctx)

@@ -14,8 +14,7 @@ from urllib.parse import urlsplit
 from vgd_kernel.cli.remote import take_json
 from vgd_kernel.cli.terminal import say
 from vgd_kernel.features.hub.cli import hub_user
-from vgd_kernel.features.hub.settings import HubSettings
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.system.process import run as run_command
 

@@ -3,7 +3,7 @@
 import argparse
 from pathlib import Path
 
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import SpaceSettings
 from vgd_kernel.features.hub.spaces.hub_note import HubNote, read_note
 from vgd_kernel.settings import read_settings
 

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import SpaceSettings
 from vgd_kernel.settings import Settings, user_state_folder
 
 

@@ -11,7 +11,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system import posix
 from vgd_kernel.system.host import is_root

@@ -10,7 +10,7 @@ import json
 from dataclasses import dataclass
 from pathlib import Path
 
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import SpaceSettings
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.files import write_private
 

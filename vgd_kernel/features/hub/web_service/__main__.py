@@ -13,8 +13,7 @@ from tornado.httpserver import HTTPServer
 from tornado.web import Application
 from vgd_server.forwarding import Forwarder
 
-from vgd_kernel.features.hub.settings import HubSettings
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
 from vgd_kernel.features.hub.spaces.folder import spaces_folder
 from vgd_kernel.features.hub.web_service.admin_routes import hub_routes
 from vgd_kernel.features.hub.web_service.gateway import routes

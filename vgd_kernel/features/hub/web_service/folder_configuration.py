@@ -10,8 +10,7 @@ from vgd_server.people import HUB_SCOPE
 
 from vgd_kernel.features.hub.folder import ADMIN_SERVICE, SERVICE, HubFolder
 from vgd_kernel.features.hub.process import jupyter_command, search_path
-from vgd_kernel.features.hub.settings import HubSettings
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
+from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
 from vgd_kernel.features.hub.spaces.permissions import ROLE_GROUPS
 from vgd_kernel.features.hub.web_service.configuration import ACCESS, configure, configured_value
 from vgd_kernel.settings import read_settings, whole_environment

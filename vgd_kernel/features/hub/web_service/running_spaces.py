@@ -13,10 +13,9 @@ from pathlib import Path
 from vgd_kernel.features.audit.log import AuditLog
 from vgd_kernel.features.community.settings import PaletteSettings
 from vgd_kernel.features.hub.folder import HAND_OVER
-from vgd_kernel.features.hub.settings import HubSettings
+from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
 from vgd_kernel.features.hub.space_lists import KNOWN, RUNNING, read_names, write_names
 from vgd_kernel.features.hub.spaces import home_of
-from vgd_kernel.features.hub.spaces.config import SpaceSettings
 from vgd_kernel.features.hub.spaces.locks import SpaceLocks
 from vgd_kernel.features.hub.web_service.lost_roles import decide_stops, enforce, work_of
 from vgd_kernel.features.hub.web_service.owners import HubUser, Owners

@@ -7,6 +7,7 @@ and answers with a line: null, or the text of the error. It exits when its input
 from __future__ import annotations
 
 import contextlib
+import gc
 import json
 import os
 import sys
@@ -21,8 +22,11 @@ def main() -> None:
     sys.path[:] = json.loads(sys.argv[1])
     requests: SimpleQueue[str] = SimpleQueue()
     threading.Thread(target=_listen, args=(requests,), daemon=True).start()
+    gc.disable()  # the import creates many objects and no garbage
     import polars as pl
 
+    gc.freeze()
+    gc.enable()
     while True:
         paths, failure = json.loads(requests.get()), None
         try:

@@ -19,7 +19,7 @@ from vgd_kernel.features.tables.settings import TableSettings
 from vgd_kernel.model import Context, Message
 from vgd_kernel.system.address_space import address_limit_bytes
 from vgd_kernel.system.live_files import first_bytes
-from vgd_kernel.toolkit.python.garbage import without_collector
+from vgd_kernel.toolkit.python.garbage import importing
 from vgd_kernel.toolkit.runtime.platform_context import platform
 
 if TYPE_CHECKING:
@@ -72,7 +72,7 @@ class LazyPlanner:
             except OutOfMemoryError:
                 raise OutOfMemoryError("the files cannot be streamed", reason) from None
             return reason
-        with without_collector():
+        with importing():
             from vgd_kernel.features.tables.plan import chain, sources
 
         self._busy.append(run_id := platform(ctx).run_id)

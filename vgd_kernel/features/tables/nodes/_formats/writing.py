@@ -44,12 +44,6 @@ from vgd_kernel.features.tables.nodes._formats.script_writing import (
     write_text,
     write_workbook,
 )
-from vgd_kernel.features.tables.nodes._formats.sheets import (
-    save_titles,
-    sheet_titles,
-    title_for,
-    write_sheet,
-)
 from vgd_kernel.features.tables.nodes._formats.sources import (
     SUFFIXES,
     file_system,
@@ -298,6 +292,13 @@ def _store(
         with opened(path) as database:
             return write_rows(frame, database, style.sheet, appends=style.appends)
     elif style.format == "excel":
+        from vgd_kernel.features.tables.nodes._formats.sheets import (
+            save_titles,
+            sheet_titles,
+            title_for,
+            write_sheet,
+        )
+
         mixed = numeric_text_columns(frame)
         frame = frame.assign(**{name: numbers_beside_words(frame[name]) for name in mixed})
         warnings = []
