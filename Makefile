@@ -125,4 +125,5 @@ $(STAMPS)/install: $(STAMPS)/python $(STAMPS)/npm pyproject.toml $(SOURCES) serv
 	$(PIP) --no-deps --no-build-isolation -e .
 	@$(BIN)/python tests/tools/node_red.py
 	@$(BIN)/python -m compileall -q -j0 vgd_kernel server_ext
+	@$(BIN)/python -c "from vgd_kernel.services.palette_cache import builtin_palette; builtin_palette()"
 	@touch $@

@@ -14,6 +14,7 @@ from vgd_kernel.model import installed
 from vgd_kernel.notebook.base_flow import BaseFlow
 from vgd_kernel.services.inspection import Inspection
 from vgd_kernel.settings import Settings
+from vgd_kernel.toolkit.builder.names import method_of_type, methods
 from vgd_kernel.toolkit.runtime.service_lookup import find_service
 
 USES_METHODS = """
@@ -80,3 +81,8 @@ def test_sugar_is_in_the_feature_of_its_node_type():
     for part in parts("sugar"):
         homes = {feature_of(installed().get(name).__module__) for name in part.SUGAR}
         assert homes == {feature_of(part.__name__)}
+
+
+def test_the_method_of_one_type_is_the_one_in_the_list_of_all():
+    for name, node_type in methods(installed()).items():
+        assert method_of_type(installed(), node_type) == name

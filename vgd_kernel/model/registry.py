@@ -283,6 +283,14 @@ class Registry:
         owners = self._classes.get(plain), self._packages.get(plain), self.guests.classes.get(plain)
         return next((cls for cls in owners if cls and qualified_name(cls) == name), None)
 
+    def has_plain_builtins(self) -> bool:
+        """Return whether it has the built-in types, and no other type takes one of their names."""
+        if not isinstance(self._builtin, _BuiltinPackages):
+            return False
+        if any(map(self._builtin.in_own_file, self.foreign_types)):
+            return False
+        return not self._packages.broken  # a module that failed to import may override a type
+
     def overriding(self, name: str) -> type[Node] | None:
         """Return the class of a name if it overrides a built-in type, else None."""
         cls = self.get(name)

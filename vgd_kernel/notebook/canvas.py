@@ -6,10 +6,10 @@ import asyncio
 import logging
 from typing import TYPE_CHECKING, Any
 
-from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.notebook.canvas_backend import CanvasBackend
 from vgd_kernel.notebook.earlier_results import take_over
 from vgd_kernel.notebook.widget import FlowWidget
+from vgd_kernel.services.palette_cache import cached_palette
 
 if TYPE_CHECKING:
     from vgd_kernel.notebook.flow import Flow
@@ -25,7 +25,7 @@ class Canvas(CanvasBackend):
     def __init__(self, flow: Flow) -> None:
         self.widget = FlowWidget(
             flow,
-            palette=palette(flow.registry),
+            palette=cached_palette(flow.registry),
             title=flow.name,
             on_command=self.command,
             on_ask=self.ask,
@@ -38,7 +38,7 @@ class Canvas(CanvasBackend):
 
     async def _reload_palette(self) -> None:
         """Refresh the palette after packages were installed or removed."""
-        self.widget.palette = await asyncio.to_thread(palette, self.flow.registry)
+        self.widget.palette = await asyncio.to_thread(cached_palette, self.flow.registry)
 
     def mimebundle(self) -> tuple[dict[str, Any], dict[str, Any]]:
         shown = self.widget._repr_mimebundle_()

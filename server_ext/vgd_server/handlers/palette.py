@@ -5,11 +5,11 @@ from collections.abc import Iterable
 from os.path import isdir
 from pathlib import Path
 
-from vgd_kernel.model.catalog.palette import palette
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import Entry
 from vgd_kernel.model.registry import Registry, installed
 from vgd_kernel.services.confinement.config import Place
+from vgd_kernel.services.palette_cache import cached_palette
 from vgd_server.access import allowed
 from vgd_server.base import VGDHandler
 from vgd_server.people import person_of
@@ -37,7 +37,7 @@ class PaletteHandler(VGDHandler):
     @allowed("flows:read", share="any", verbatim=True)
     async def get(self) -> None:
         registry = folder_types(self, self.get_query_argument("folder", ""))
-        types = await asyncio.to_thread(palette, registry)
+        types = await asyncio.to_thread(cached_palette, registry)
         error = registry.load_error()
         self.answer({"types": types, **({"load_error": error} if error else {})})
 

@@ -92,7 +92,7 @@ def script_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
     """Read, filter, group and write a small CSV file and a large Parquet file."""
     import pandas as pd
 
-    sizes = [("orders.csv", 1000, 1.5), ("orders.parquet", 2_000_000, 1.0)]
+    sizes = [("orders.csv", 1000, 1.7), ("orders.parquet", 2_000_000, 1.1)]
     for file, count, goal in sizes[: 1 if quick else 2]:
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)

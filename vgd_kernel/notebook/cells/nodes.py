@@ -39,7 +39,7 @@ from vgd_kernel.toolkit.builder.names import (
     FLOW_ATTRIBUTES,
     NODE_ATTRIBUTES,
     attribute_name,
-    methods,
+    method_of_type,
 )
 from vgd_kernel.toolkit.builder.symbols import literal
 
@@ -229,9 +229,11 @@ class NodeWriter:
     # New statements
 
     def _arguments(self, entry: Entry) -> dict[str, Any] | None:
-        if not self._methods:
-            self._methods = {t: name for name, t in methods(self._editor.draft.registry).items()}
-        return arguments_for(self._editor, entry) if entry["type"] in self._methods else None
+        method = method_of_type(self._editor.draft.registry, entry["type"])
+        if method is None:
+            return None
+        self._methods[entry["type"]] = method
+        return arguments_for(self._editor, entry)
 
     def _existing(self, calls: Sequence[_New]) -> list[str]:
         used = dict.fromkeys(id for each in calls for id in each.uses)

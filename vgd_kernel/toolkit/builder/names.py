@@ -78,6 +78,17 @@ def type_of_method(registry: Registry, name: str) -> str | None:
     return _spellings(registry).get(name)
 
 
+def method_of_type(registry: Registry, type: str) -> str | None:
+    """Return the name of the method that adds a type; None if the type is unknown or hidden."""
+    cls = registry.get(type)
+    if cls is None or cls.spec.hidden:
+        return None
+    name = snake_case(canvas_name(type, cls))
+    if type_of_method(registry, name) == type:  # which usually imports no other type
+        return name
+    return next((name for name, each in methods(registry).items() if each == type), None)
+
+
 def foreign_type_of_method(registry: Registry, name: str) -> str | None:
     """Return the type of a user or package that has a method name. No built-in type is imported."""
     for type in registry.foreign_types:
