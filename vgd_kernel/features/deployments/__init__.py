@@ -7,9 +7,9 @@ a replica applies a new revision in place: only the nodes that changed restart. 
 lost worker start elsewhere from their last state; single-instance ones wait until its *lease* has
 expired.
 
-Nodes report whether they work, or `engine.readiness` infers it. Workers send these *faults* with
-each heartbeat, and `condition` turns them into the status that every interface shows. A worker's
-*card* lists its ``CAPABILITIES``, so a server can also use workers of the previous release.
+Nodes report whether they work, or `engine.reporting.readiness` infers it. Workers send these
+*faults* with each heartbeat, and `condition` turns them into the status that every interface shows.
+A worker's *card* lists its ``CAPABILITIES``, so a server can use workers of the previous release.
 
 - `service`: `Deployments`, the entry point for routes and other features. `store`: its tables.
 - `planner` chooses workers. `control.placement_state` decides on every event (pure: events in,

@@ -6,6 +6,9 @@ complete when each branch that the event may have started has sent a message.
 
 A missing branch is not awaited if it was not taken: it can drop messages or has another trigger,
 and its nodes have stopped working without an error.
+
+The engine's own waiting (`engine.execution.waiting`) does not serve here, because it runs a step
+once for each event, not once for each set of parameters.
 """
 
 from __future__ import annotations

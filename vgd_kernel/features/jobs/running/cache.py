@@ -2,7 +2,8 @@
 
 The work before the notebook in its flow counts too. Outputs, Markdown cells and the file's
 timestamp do not. The cache is in ``runs/cache`` next to the notebook, one small file per run. An
-entry is invalid without its executed copy.
+entry is invalid without its executed copy. No cache can see all that a notebook reads or writes,
+so a run names every step that it reuses or repeats.
 
 A notebook's files are as its latest run left them. So ``NAME.ipynb.latest`` lists the keys that
 the notebook's latest flow run used; its other entries are *superseded*. A listed key without an
