@@ -79,8 +79,8 @@ class NeedRow(TypedDict, total=False):
 
 class PropertyRow(TypedDict, total=False):
     name: str
-    type: Literal["string", "number", "integer", "boolean", "choice", "strings", "numbers", "object"]
-    choices: str
+    type: Literal["string", "number", "integer", "boolean", "choice", "strings", "numbers", "object"] | Any
+    choices: str | Any
     description: str
     required: bool
 
@@ -260,13 +260,17 @@ class _SharedMethods:
     ) -> NodeRef:
         """Splits documents into chunks: at paragraphs where possible, otherwise at sentences or words."""
     def classify(
-        self, /, categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | None = None, *,
+        self, /,
+        categories: str | Sequence[str | CategoryRow] | Mapping[str, str] | Any | None = None, *,
+        per_row: bool = False, column: str = "", prompt: str = "", error_column: str = "",
+        max_failed: float = 0.1, cache: bool = True,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
-        in_order: bool = True, description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        in_order: bool = True, answer_column: str = "category", description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Uses a language model to classify messages, with one output per category."""
     def clean_table(
@@ -352,12 +356,14 @@ class _SharedMethods:
         Example: ``node.delay(timedelta(seconds=5)); node.delay(rate=10, per=timedelta(minutes=1))``
         """
     def embed(
-        self, /, *, embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
-        description: str | None = None, disabled: bool | None = None,
-        wait_for_inputs: bool | None = None, retries: int | None = None,
-        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
-        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
-        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+        self, /, answer_column: str = "vector", *, per_row: bool = False, column: str = "",
+        prompt: str = "", error_column: str = "", max_failed: float = 0.1, cache: bool = True,
+        embeddings: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
+        disabled: bool | None = None, wait_for_inputs: bool | None = None,
+        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
+        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Computes text embeddings: vectors that are close together for text with a similar meaning."""
     def evaluate(
@@ -1001,10 +1007,12 @@ class _SharedMethods:
     ) -> NodeRef:
         """Runs SQL in SQLite, in DuckDB or on a database server, for each message."""
     def structured_output(
-        self, /, properties: str | Sequence[str | PropertyRow] | None = None, *,
+        self, /, properties: str | Sequence[str | PropertyRow] | type | None = None, *,
+        per_row: bool = False, column: str = "", prompt: str = "", error_column: str = "",
+        max_failed: float = 0.1, cache: bool = True,
         model: NodeRef | str | bool | Mapping[str, Any] = "", system: str = "",
         json_schema: str | Mapping[str, Any] | Sequence[Any] = "", in_order: bool = True,
-        description: str | None = None, disabled: bool | None = None,
+        prefix: str = "", description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
@@ -1239,8 +1247,10 @@ class FlowMethods(_SharedMethods):
     ) -> NodeRef:
         """Catches errors from nodes on the same tab, so that the flow can handle them."""
     def chat_node(
-        self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        stream: bool = False, memory: int = 20, in_order: bool = False,
+        self, /, system: str = "", *, per_row: bool = False, column: str = "", prompt: str = "",
+        error_column: str = "", max_failed: float = 0.1, cache: bool = True,
+        model: NodeRef | str | bool | Mapping[str, Any] = "", stream: bool = False,
+        memory: int = 20, in_order: bool = False, answer_column: str = "answer",
         description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
@@ -1591,8 +1601,10 @@ class OutputMethods(_SharedMethods):
     ) -> NodeRef:
         """Sends `payload` to an HTTP, MQTT, MCP or A2A address, and passes on the response."""
     def chat(
-        self, /, system: str = "", *, model: NodeRef | str | bool | Mapping[str, Any] = "",
-        stream: bool = False, memory: int = 20, in_order: bool = False,
+        self, /, system: str = "", *, per_row: bool = False, column: str = "", prompt: str = "",
+        error_column: str = "", max_failed: float = 0.1, cache: bool = True,
+        model: NodeRef | str | bool | Mapping[str, Any] = "", stream: bool = False,
+        memory: int = 20, in_order: bool = False, answer_column: str = "answer",
         description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pandas as pd
 import pytest
 from llama import CONTEXT_TOKENS, llama_server, llama_url
 from model_flows import ModelFlow
@@ -40,6 +41,18 @@ def test_texts_are_classified():
     with flow.run():
         answers = [flow.ask(text)["category"] for text in ("A dog barks.", "A truck drives.")]
     assert answers == ["animal", "vehicle"]
+
+
+def test_a_table_is_labeled_although_one_row_exceeds_the_context():
+    categories = [{"name": "animal"}, {"name": "vehicle"}]
+    texts = ["A dog barks.", "word " * CONTEXT_TOKENS, "A truck drives."]
+    flow = ModelFlow(
+        llama_url(), "classify", model=MODEL, categories=categories, column="text", max_failed=0.5
+    )
+    with flow.run():
+        table = flow.ask(pd.DataFrame({"text": texts}))["payload"]
+    assert table["category"].fillna("").tolist() == ["animal", "", "vehicle"]
+    assert "context window" in table["category_error"][1]
 
 
 def get_temperature(city: str):

@@ -46,6 +46,13 @@ def test_messages_are_sorted_split_joined_and_remembered(guide: Guide) -> None:
     assert len(results["continents"]) == 5
 
 
+def test_a_table_is_labeled_and_two_prompts_are_compared(guide: Guide) -> None:
+    results = guide.results("28_label_a_table")
+    assert (results["labeled"], results["accuracy"]) == (6, [0.33, 0.5])
+    assert 0 < results["costs"][0] < results["costs"][1]
+    assert results["types"] == ["Int64", "boolean"]
+
+
 def test_a_flow_of_node_red_answers_requests(guide: Guide) -> None:
     results = guide.results("03_from_node_red")
     assert results == {"best": "2019-12-30", "answered": 200, "missing": 404}

@@ -13,6 +13,7 @@ from typing import Any
 
 import nbformat
 from mail_server import mail_server
+from model_server import ModelServer
 from patience import server_variables
 from ports import free_port
 
@@ -51,6 +52,7 @@ PARAMETERS: dict[str, dict[str, Any]] = {
     "24_notebook_workflows": {"weeks": 20},
     "25_query_with_sql": {},
     "26_run_untrusted_code": {},
+    "28_label_a_table": {},
 }
 SERVED = (
     "00_first_flow", "04_data_and_plots", "05_on_workers", "06_schedules_and_workflows",
@@ -77,6 +79,15 @@ def add_checks(folder: Path) -> None:
         nbformat.write(notebook, file)
 
 
+def _ticket_answer(request: dict[str, Any]) -> str:
+    """Answer as a model that recognizes one more ticket with the second prompt."""
+    instructions, question = (turn["content"] for turn in request["messages"])
+    if "order_number" in instructions:
+        return '{"order_number": 1041, "wants_refund": false}'
+    is_technical = "team" in question and "app" in question
+    return '{"category": "technical"}' if is_technical else '{"category": "billing"}'
+
+
 class Guide:
     """Runs each notebook once, two side by side; one that fails takes no other with it.
 
@@ -96,6 +107,8 @@ class Guide:
         variables["VGD_MAIL_SERVER"] = self.mailbox.url
         self.server = HeadlessServer(HeadlessConfig(str(self.folder.resolve())), variables)
         until_the_end.callback(self.server.close)
+        self._model = until_the_end.enter_context(ModelServer())
+        self._model.otherwise = _ticket_answer
         self._lanes = {is_served: ThreadPoolExecutor(1) for is_served in (True, False)}
         for lane in self._lanes.values():
             until_the_end.callback(lane.shutdown)
@@ -120,6 +133,8 @@ class Guide:
         if name == "06_schedules_and_workflows":
             chat = f"mailto://127.0.0.1:{self.mailbox.port}?from=vgd@plant.example&to=chat@plant.example"
             parameters |= {"email_to": "team@plant.example", "webhook_url": chat}
+        if name == "28_label_a_table":
+            parameters |= {"model_url": self._model.url}
         async with asyncio.timeout(LIMIT_S):
             return await Runner(FLOW_COMMAND, whole_environment() | server_variables() | own).run(
                 self.folder / f"{name}.ipynb", parameters, run="r",

@@ -66,6 +66,7 @@ class ModelServer:
     Attributes:
         requests: The bodies that it got, without the probes for tools.
         headers: Those of the last request.
+        otherwise: The step after the end of the script.
         key: The key that it wants, if any.
         sees_tools: False: tools add no tokens, as with a template that drops them.
         keeps_alive: False: for clients whose connections nobody closes.
@@ -76,6 +77,7 @@ class ModelServer:
         self.requests, self.headers = [], {}
         self.keeps_alive = True
         self.steps = deque()
+        self.otherwise = lambda body: text_of(body["messages"][-1])
         self.stopped = threading.Event()
         self._http = ThreadingHTTPServer(("127.0.0.1", 0), _Handler)
         self._http.owner = self
@@ -101,7 +103,7 @@ class ModelServer:
         try:
             step = self.steps.popleft()
         except IndexError:
-            step = text_of(body["messages"][-1])
+            step = self.otherwise
         step = step(body) if callable(step) else step
         return Say(step) if isinstance(step, str) else [step] if isinstance(step, Call) else step
 
@@ -142,6 +144,9 @@ class _Handler(BaseHTTPRequestHandler):
         else:
             read = sum(len(text_of(turn).split()) for turn in body["messages"])
             read += 20 * len(body.get("tools", ())) * owner.sees_tools
+            if not body.get("stream") and isinstance(step, Say):
+                self._json(200, _completion(step, body["model"], read))
+                return
             events = _anthropic if self.path.startswith("/v1/messages") else _openai
             with suppress(ConnectionError):
                 self._stream(step, events(step, body["model"], read))
@@ -204,6 +209,14 @@ _FIRST_WORD_IS_OUT = object()
 
 def _words(step):
     return re.findall(r"\s*\S+\s*", step.text) if isinstance(step, Say) else []
+
+
+def _completion(step, model, read):
+    """Return OpenAI's response to a request that does not stream."""
+    *_, last = _openai(step, model, read)
+    message = {"role": "assistant", "content": step.text}
+    choice = {"index": 0, "message": message, "finish_reason": step.finish}
+    return last | {"object": "chat.completion", "choices": [choice]}
 
 
 def _openai(step, model, read):

@@ -64,6 +64,8 @@ def _rows(classes):
         yield f"\nclass {name}Row(TypedDict, total=False):"
         for key, field in item.model_fields.items():
             annotation = annotation_of(field.annotation)
+            if name == "Property" and key in ("type", "choices"):
+                annotation += " | Any"  # a Literal has no type that an annotation could name
             is_cell = key.startswith("value") and field.annotation is str
             yield f"    {key}: {'str | float' if is_cell else annotation}"
 

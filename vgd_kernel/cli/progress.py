@@ -27,21 +27,25 @@ class Progress:
         self._shown_s = time.monotonic() + after_s
         self._bar: Any = None
 
-    def __call__(self, done: float, *, of: float | None = None, text: str = "") -> None:
-        """Update the amount done, the total if known, and the current step."""
+    def __call__(
+        self, done: float, *, of: float | None = None, text: str = "", unit: str = ""
+    ) -> None:
+        """Update the amount done, the total if known, the current step and its own unit."""
         if self._bar is None:
             if time.monotonic() < self._shown_s:
                 return
             self._bar = _bar(
                 desc=self._text,
-                unit=f" {self._unit}",
+                unit=f" {unit or self._unit}",
                 total=of,
                 initial=done,
                 postfix=visible(text),
             )
         if self._bar is False:
             return
+        self._bar.unit = f" {unit or self._unit}"
         if of != self._bar.total:
+            self._bar.total = of  # reset() takes None to mean no change
             self._bar.reset(of)
         self._bar.set_postfix_str(visible(text), refresh=False)
         self._bar.update(done - self._bar.n)

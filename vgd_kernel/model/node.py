@@ -226,6 +226,9 @@ class NodeSpec:
         summary: Templates for a second line, which says what the node does; see `summaries`.
         summary_replaces_label: The summary says all that `labels` say, so an unnamed node shows the
             name of its type above it. Its label still names it in errors and in code.
+        table_mode: A boolean field that makes the node a table step with one output. The canvas
+            sets it in a node that is added after a table. Only then does the form show the node's
+            ``preview``, which is not its result, and a button that tries it on a few rows.
     """
 
     type: str
@@ -268,14 +271,21 @@ class NodeSpec:
     needs: tuple[str, ...] = ()
     summary: tuple[Phrase, ...] = ()
     summary_replaces_label: bool = False
+    table_mode: str = ""
 
     @property
     def has_summary(self) -> bool:
         """Whether nodes of this type are drawn with a second line."""
         return bool(self.summary)
 
+    def is_in_table_mode(self, raw: Mapping[str, Any]) -> bool:
+        """Return whether an entry of this type has its `table_mode` field set."""
+        return raw.get(self.table_mode) is True
+
     def count_outputs(self, raw: Mapping[str, Any]) -> int:
         """Return the number of output ports of an entry of this type."""
+        if self.is_in_table_mode(raw):
+            return 1
         return self.outputs.count(raw) if isinstance(self.outputs, OutputsFrom) else self.outputs
 
 

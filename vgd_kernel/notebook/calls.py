@@ -19,6 +19,7 @@ from functools import partial
 from typing import Any, Literal
 
 from vgd_kernel.engine import Run
+from vgd_kernel.engine.execution.mapped_calls import MappedCall
 from vgd_kernel.model import FlowDocument, Message, clone
 from vgd_kernel.model.document.wiring import returns
 from vgd_kernel.model.errors import CallError, UnknownNodeError
@@ -77,6 +78,7 @@ class Calls:
         output: str | NodeId | None,
         timeout_s: float,
         follower: Follower | None = None,
+        mapped: MappedCall | None = None,
     ) -> Message:
         """Send a message and return the response; see `LiveRun.call`.
 
@@ -106,13 +108,16 @@ class Calls:
         unfollow = self._run.shared_state.follow(id, follower) if follower else None
         watching, unmatched = None, self._unmatched
         ends = self._run.message_ends
+        if mapped is not None:
+            mapped.gets_timestamp = "payload" not in sent and target.get("payloadType") == "date"
+            self._run.shared_state.mapped_calls[id] = mapped
         try:
             if ends.may_end(target["id"]):
                 ends.follow(id, target["id"], partial(_fail_unanswered, answer), output=end or "")
             self._run.inject(target["id"], sent)
             if fault := self._run.obstacle(target["id"], is_end, is_certain=False):
                 watching = asyncio.ensure_future(self._fail_when_idle(answer, fault))
-            async with asyncio.timeout(timeout_s):
+            async with mapped.timeout() if mapped else asyncio.timeout(timeout_s):
                 return await answer
         except TimeoutError:
             for question in self._run.shared_state.open_questions():
@@ -122,6 +127,12 @@ class Calls:
                         f"waiting for an answer: {question.text} Use run.questions() and "
                         'run.answer(). For a tool that changes nothing, set effect="reads".'
                     ) from None
+            if mapped is not None and mapped.working:
+                self._run.shared_state.cancel(id)  # or the items behind it could wait forever
+                raise CallError(
+                    f'No response within {timeout_s:g} s, because node "{mapped.working[-1]}" was '
+                    "still working. Increase timeout_s."
+                ) from None
             record = self._unclaimed if self._unclaimed is not unclaimed else None
             cause = summarize(failures(self._run.faults()))
             if not cause and self._unmatched != unmatched:
@@ -143,6 +154,7 @@ class Calls:
         finally:
             ends.forget(id)
             self._open.pop(id, None)
+            self._run.shared_state.mapped_calls.pop(id, None)
             self._skipped.pop(id, None)
             if failing := self._failing.pop(id, None):
                 failing.cancel()
@@ -189,11 +201,15 @@ class Calls:
             )
         waiting = enumerate(items)
         results: dict[int, Any] = {}
+        pending: dict[int, MappedCall] = {}
 
         async def work() -> None:
             for index, item in waiting:
+                mapped = pending[index] = MappedCall(timeout_s)
                 try:
-                    answer = await self.call(item, input=input, output=output, timeout_s=timeout_s)
+                    answer = await self.call(
+                        item, input=input, output=output, timeout_s=timeout_s, mapped=mapped
+                    )
                 except CallError as error:
                     named = CallError(f"item {index} ({item!r:.80}): {error}")
                     named.step_error = error.step_error
@@ -204,6 +220,10 @@ class Calls:
                     results[index] = named
                 else:
                     results[index] = answer if isinstance(item, dict) else answer.get("payload")
+                    for later, call in pending.items():
+                        if later > index and call.working:  # a server may answer one at a time
+                            call.restart()
+                del pending[index]
                 answered()
 
         workers = [asyncio.ensure_future(work()) for _ in range(max(1, concurrency))]

@@ -73,6 +73,7 @@ from vgd_kernel.system.paths import relative_path
 from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, joined_warnings
+from vgd_kernel.toolkit.runtime.step_progress import StepProgress
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
 from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.toolkit.units.times import Duration, to_seconds
@@ -306,7 +307,7 @@ class LiveRun(ExtendedRun):
 
                 def report_progress() -> None:
                     printer.flush()
-                    show(self._received())
+                    self._show_progress(show)
                     if deadline_s is not None and time.monotonic() > deadline_s:
                         raise RunFailedError(
                             f"The steps did not finish within {timeout_s:g} s and were canceled. "
@@ -460,7 +461,7 @@ class LiveRun(ExtendedRun):
                 payload and returns a payload.
             input: See `call`.
             output: See `call`.
-            timeout_s: The timeout per item, in seconds.
+            timeout_s: The timeout per item, in seconds. Waiting behind other items does not count.
             concurrency: The maximum number of concurrent calls.
             errors: ``raise`` stops at the first error. ``return`` returns errors as results.
 
@@ -548,7 +549,15 @@ class LiveRun(ExtendedRun):
         timeout_s = to_seconds(timeout_s)
         self._start_first_steps()
         with Progress(self._run.options.name or "flow", unit="messages") as show:
-            return engine_loop().watch(self._run.idle(timeout_s), lambda: show(self._received()))
+            return engine_loop().watch(self._run.idle(timeout_s), lambda: self._show_progress(show))
+
+    def _show_progress(self, show: Progress) -> None:
+        """Show the progress of a step that reports it, or else the number of messages."""
+        for step in tuple(self._run.shared_state.shared.values()):
+            if isinstance(step, StepProgress) and step.total:
+                show(step.done, of=step.total, text=step.text, unit=step.unit)
+                return
+        show(self._received())
 
     def _received(self) -> int:
         # not on the engine's thread, which a step may be blocking
@@ -756,7 +765,9 @@ class LiveRun(ExtendedRun):
         # The flow is still busy. An existing value is returned soon; a first one gets more time.
         had_value = has_value(engine_loop().call(read))
         with Progress(self._run.options.name or "flow", unit="messages") as show:
-            while not engine_loop().watch(self._run.settled(0.5), lambda: show(self._received())):
+            while not engine_loop().watch(
+                self._run.settled(0.5), lambda: self._show_progress(show)
+            ):
                 data = engine_loop().call(read)
                 is_late = time.monotonic() > deadline_s
                 if had_value or (is_late and has_value(data)):

@@ -89,6 +89,20 @@ def opened(
         yield connection
 
 
+def enable_wal(connection: sqlite3.Connection) -> None:
+    """Switch to WAL mode. Retry, because SQLite ignores the busy timeout for this."""
+    until = time.monotonic() + WAIT_S
+    while True:
+        try:
+            connection.execute("PRAGMA journal_mode=WAL")
+            return
+        except sqlite3.OperationalError as error:
+            busy = error.sqlite_errorcode & 0xFF == sqlite3.SQLITE_BUSY
+            if not busy or time.monotonic() > until:
+                raise
+            time.sleep(0.01)
+
+
 def lock(path: Path) -> sqlite3.Connection | None:
     """Lock a file until the connection closes or the process exits; None if it is locked.
 
@@ -218,7 +232,7 @@ class Database:
             raise _unusable(path, error) from None
         try:
             path.chmod(0o600)
-            self._enable_wal()
+            enable_wal(self._connection)
             self._connection.execute("PRAGMA synchronous=FULL")
             self._connection.execute("PRAGMA foreign_keys=ON")
             self._migrate(migrations)
@@ -228,19 +242,6 @@ class Database:
         except (sqlite3.DatabaseError, OSError) as error:
             self._connection.close()
             raise _unusable(path, error) from None
-
-    def _enable_wal(self) -> None:
-        """Switch to WAL mode. Retry, because SQLite ignores the busy timeout for this."""
-        until = time.monotonic() + WAIT_S
-        while True:
-            try:
-                self._connection.execute("PRAGMA journal_mode=WAL")
-                return
-            except sqlite3.OperationalError as error:
-                busy = error.sqlite_errorcode & 0xFF == sqlite3.SQLITE_BUSY
-                if not busy or time.monotonic() > until:
-                    raise
-                time.sleep(0.01)
 
     def _version(self) -> int:
         return int(self._connection.execute("PRAGMA user_version").fetchone()[0])

@@ -4,6 +4,7 @@ import { useLayoutEffect, useRef, useState, type CSSProperties, type JSX } from 
 import { commandOf } from './commands/index.js';
 import type { MenuSection } from './commands/menus.js';
 import { nodeLabel } from '../model/labels.js';
+import { isInTableMode } from '../model/palette.js';
 import { useEditor, useSnapshot } from './context.js';
 import { useStoredDrafts } from './form/drafts.js';
 import { FormStack } from './form/FormStack.js';
@@ -50,7 +51,7 @@ export function Sidebar({ graph }: { graph: Graph }): JSX.Element | null {
   const Body = panel && BODIES[panel.id];
   const type = palette.get(editing?.type ?? '');
   const isTall = form !== null && form === tallForm;
-  const previews = !panel && type?.previews === true;
+  const previews = !panel && (type?.previews === true || isInTableMode(editing, type));
   const isWide = isTall || previews;
   const [width, setWidth] = isWide ? wide : usual;
   const kind =

@@ -180,7 +180,7 @@ function makeActions(now: () => EditorState, flow: Flow, view: View) {
         const initial = SLOTS.initialFields.flatMap(fill =>
           Object.entries(fill(typeName, now(), from?.node ?? into?.source))
         );
-        const entry = { ...newEntry(type, tab, place), ...Object.fromEntries(initial), ...fields };
+        const entry = { ...newEntry(type, tab, place, Object.fromEntries(initial)), ...fields };
         id = entry.id;
         writer.add(entry);
         const hasOutputs = (entry['wires'] as readonly Json[]).length > 0;

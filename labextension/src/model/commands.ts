@@ -16,9 +16,9 @@ import { changePortWire, endsOf, portsOf, removePorts } from './ports.js';
 import type { Point } from './geometry.js';
 
 /** A new entry of a type, with its defaults (a junction has none) and a list of wires per output. */
-export function newEntry(type: NodeType, tab: string, at: Point): Entry {
+export function newEntry(type: NodeType, tab: string, at: Point, fields: JsonObject = {}): Entry {
   const defaults = type.type === 'junction' ? {} : withoutType(type.defaults);
-  const base: Entry = { id: newId(), type: type.type, z: tab, ...defaults };
+  const base: Entry = { id: newId(), type: type.type, z: tab, ...defaults, ...fields };
   const wires = Array.from({ length: countOutputs(base, type) }, () => []);
   return { ...base, x: Math.round(at.x), y: Math.round(at.y), wires };
 }

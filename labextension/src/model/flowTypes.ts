@@ -5,7 +5,7 @@
 
 import { textOf, type Entry } from './entry.js';
 import { nodeLabel } from './labels.js';
-import type { NodeType, Palette } from './palette.js';
+import { isInTableMode, type NodeType, type Palette } from './palette.js';
 import { resolve, type Types } from './portTypes.js';
 import { isPassing, sendersOf, senderAt, receiversOf } from './senders.js';
 
@@ -62,6 +62,12 @@ export class FlowTypes {
     if (!isPassing(id, entry)) {
       const type = entry ? this.palette.get(entry.type) : undefined;
       if (!entry || !type || (entry.type === 'link in' && this.called)) return [];
+      if (name === 'payload' && type.tableMode) {
+        if (isInTableMode(entry, type)) return ['table', 'array', 'object'];
+        // a prompt that names columns passes its table on
+        const before = [...(this.senders.get(id) ?? [])];
+        if (before.some(sender => this.byId.get(sender)?.type === 'prompt')) return [];
+      }
       const { gives, keeps } = type.ports;
       const own = resolve(gives, { ...type.defaults, ...entry }).get(name);
       if (own) return own;

@@ -26,6 +26,8 @@ export interface NodeType {
   readonly icon: string;
   readonly inputs: number;
   readonly outputs: Outputs;
+  /** The boolean field that makes its nodes table steps; see `NodeSpec.table_mode`. */
+  readonly tableMode?: string;
   readonly outputLabels: readonly string[];
   readonly button: '' | 'press' | 'toggle';
   readonly alignRight: boolean;
@@ -138,6 +140,7 @@ function parseType(data: unknown): NodeType | null {
     icon: textOf(data['icon']) || 'unknown',
     inputs: data['inputs'] === 0 ? 0 : 1,
     outputs: parseOutputs(data['outputs']),
+    tableMode: textOf(data['tableMode']),
     outputLabels: texts(data['outputLabels']),
     button: button === 'press' || button === 'toggle' ? button : '',
     alignRight: data['alignRight'] === true,
@@ -172,11 +175,19 @@ function texts(data: unknown): string[] {
   return Array.isArray(data) ? data.filter(item => typeof item === 'string') : [];
 }
 
+export function isInTableMode(
+  values: Readonly<Record<string, unknown>> | undefined,
+  type: NodeType | undefined
+): boolean {
+  return values?.[type?.tableMode ?? ''] === true;
+}
+
 /** The number of output ports of an entry; of an unknown type: as many as it has wires for. */
 export function countOutputs(entry: Entry, type: NodeType | undefined): number {
   const wires = entry['wires'];
   if (!type) return Array.isArray(wires) ? wires.length : 0;
   if (typeof type.outputs === 'number') return type.outputs;
+  if (isInTableMode(entry, type)) return 1;
   const value = entry[type.outputs.field];
   if (type.outputs.by === 'length') return Array.isArray(value) ? value.length : 1;
   const count = Number(value ?? 1);
@@ -198,6 +209,7 @@ export function outputLabel(entry: Entry, type: NodeType | undefined, port: numb
 
 /** The name of the row that a port stands for, where each row of a list has one port. */
 function rowName(entry: Entry, type: NodeType | undefined, port: number): string {
+  if (isInTableMode(entry, type)) return '';
   const rows = typeof type?.outputs === 'object' ? entry[type.outputs.field] : undefined;
   const row: unknown = Array.isArray(rows) ? rows[port] : undefined;
   const name = typeof row === 'object' && row !== null && 'name' in row ? row.name : '';

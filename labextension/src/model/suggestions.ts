@@ -128,7 +128,8 @@ export function carriedBy(
   // the nearest node that determines the payload
   const origin = upstream.find(id => kindOf(id) ?? !passes(id)) ?? source;
   const [declared] = flowTypes.typesOf(source, 'payload');
-  const kind = sentTable ? 'table' : (kindOf(source) ?? declared ?? kindOf(origin));
+  const kind =
+    sentTable || declared === 'table' ? 'table' : (kindOf(source) ?? declared ?? kindOf(origin));
   const responses = upstream.flatMap(id => {
     const open = kindOf(id) ?? '';
     return OPEN.includes(open) ? (NEXT[open]?.slice(0, 1) ?? []) : [];

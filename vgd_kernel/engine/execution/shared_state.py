@@ -13,6 +13,8 @@ from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import fields
 from typing import Any, NamedTuple, cast
 
+from vgd_kernel.engine.delivery.lineage import handling
+from vgd_kernel.engine.execution.mapped_calls import MappedCall
 from vgd_kernel.engine.reporting.readiness import Readiness
 from vgd_kernel.engine.state.change_tracker import Persister
 from vgd_kernel.engine.state.snapshot import is_plain
@@ -58,6 +60,7 @@ class SharedRunState:
         missing_inputs: The function that names the input that a node waits for, by node ID.
         held_inputs: The same for the nodes whose messages the engine holds.
         on_cancel: Called with the ID of each message whose work is canceled.
+        mapped_calls: The pending calls of ``map()``, by message ID.
         persister: Persists the run's state; None if it is not persisted.
     """
 
@@ -70,6 +73,7 @@ class SharedRunState:
         self.missing_inputs: dict[str, Callable[[], str]] = {}
         self.held_inputs: dict[str, Callable[[], str]] = {}
         self.on_cancel: list[Callable[[str], None]] = []
+        self.mapped_calls: dict[str, MappedCall] = {}
         self.persister: Persister | None = None
         self._followers: dict[str, list[Follower]] = {}
         self._working: dict[str, set[asyncio.Task[Any]]] = {}
@@ -131,6 +135,14 @@ class SharedRunState:
             task.cancel()
         return bool(tasks) or any(was_asked)
 
+    def mapped_call(self, msg: Message) -> MappedCall | None:
+        return self.mapped_calls.get(str(msg.get("_msgid", "")))
+
+    def queued(self, msg: Message) -> contextlib.AbstractContextManager[None]:
+        """Mark a block in which a message only waits for others."""
+        call = self.mapped_call(msg)
+        return call.queued() if call else contextlib.nullcontext()
+
     @contextlib.contextmanager
     def cancellable(self, msgid: str) -> Iterator[None]:
         """Run a block that `cancel` exits without an error; other cancellations propagate."""
@@ -175,7 +187,11 @@ class CooperationMixin:
 
     def places(self, size: int) -> ConcurrencyLimit:
         """Return a new concurrency limit."""
-        return ConcurrencyLimit(self._ctx, size)
+        return ConcurrencyLimit(self._ctx, self.commons, size)
+
+    def has_default_timestamp(self, msg: Message) -> bool:
+        call = self.commons.mapped_call(msg)
+        return call is not None and call.is_timestamp(msg.get("payload"))
 
     def pieces(self, msg: Message, *, send: bool = True) -> Pieces:
         """Start streaming the response to a message."""
@@ -255,7 +271,8 @@ class CooperationMixin:
 class ConcurrencyLimit:
     """A semaphore that can be paused; implements `vgd_kernel.model.context.Places`."""
 
-    def __init__(self, ctx: Context, size: int) -> None:
+    def __init__(self, ctx: Context, shared_state: SharedRunState, size: int) -> None:
+        self._shared_state = shared_state
         self._ctx = ctx
         self._places = asyncio.Semaphore(max(1, size))
         self._open = asyncio.Event()
@@ -274,12 +291,14 @@ class ConcurrencyLimit:
 
     async def __aenter__(self) -> None:
         """Wait for a free slot and for any pause to end."""
-        await self._places.acquire()
-        try:
-            await self._open.wait()
-        except asyncio.CancelledError:
-            self._places.release()
-            raise
+        current = handling.get()
+        with self._shared_state.queued(current[1] if current else {}):
+            await self._places.acquire()
+            try:
+                await self._open.wait()
+            except asyncio.CancelledError:
+                self._places.release()
+                raise
 
     async def __aexit__(self, *ended: object) -> None:
         self._places.release()
@@ -313,15 +332,32 @@ class Parallel:
         try:
             with self._commons.cancellable(str(msg.get("_msgid", ""))):
                 try:
-                    async with self._places:
-                        result = await self._work(msg)
+                    result = await self._work_in_slot(msg)
                 except Exception:
-                    await turn.wait()
+                    await self._wait_for_turn(turn, msg)
                     raise
-                await turn.wait()
+                await self._wait_for_turn(turn, msg)
                 self._ctx.emit(result)
         finally:
             self._leave(turn)
+
+    async def _work_in_slot(self, msg: Message) -> Any:
+        call = self._commons.mapped_call(msg)
+        if call is None:
+            async with self._places:
+                return await self._work(msg)
+        with call.queued():
+            await self._places.acquire()
+        try:
+            with call.handled_by(self._ctx.label):
+                return await self._work(msg)
+        finally:
+            self._places.release()
+
+    async def _wait_for_turn(self, turn: asyncio.Event, msg: Message) -> None:
+        if not turn.is_set():
+            with self._commons.queued(msg):
+                await turn.wait()
 
     def _enter(self) -> asyncio.Event:
         turn = asyncio.Event()

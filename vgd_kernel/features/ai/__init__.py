@@ -19,6 +19,7 @@ LangGraph picks the next step, and the steps remain ordinary nodes of the run.
   a tool call**; MCP and A2A tools get theirs from the router of the agents feature.
 - `nodes.chat_in` and ``nodes._chat_*``: conversations, their store and the chat page.
   ``nodes._completions`` serves them with OpenAI's API.
+- `rows`: asking about each row of a table, with a disk cache.
 - `attachments`: documents that are attached to a conversation.
 - `graphs`: threads and checkpoints of *langgraph* nodes.
 """
@@ -26,7 +27,7 @@ LangGraph picks the next step, and the steps remain ordinary nodes of the run.
 from vgd_kernel.feature import Feature
 
 FEATURE = Feature(
-    requires=("deployments",),
+    requires=("deployments", "tables"),
     exports=(
         "attachments",
         "chat_models",
@@ -36,7 +37,11 @@ FEATURE = Feature(
         "nodes._turns",
         "notebook.chat",
         "notebook.chat_wiring",
+        "rows.model",
+        "rows.node",
+        "rows.step",
         "step_totals",
     ),
+    public=("rows.cache:clear_answer_cache",),
     questions=("graph.",),
 )

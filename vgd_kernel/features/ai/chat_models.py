@@ -75,6 +75,9 @@ Period = Literal["hour", "day", "month", "total"]
 OVERRIDES = "model_parameters"
 """The message property that overrides model parameters."""
 
+UNUSABLE = frozenset({"key", "model", "quota", "unreachable"})
+"""Codes of failures that do not depend on what was asked."""
+
 
 class ModelError(PeerError):
     """A model gave no usable answer.
@@ -82,16 +85,26 @@ class ModelError(PeerError):
     Attributes:
         code: ``key``, ``model``, ``unreachable``, ``timeout``, ``rate-limit``, ``quota``,
             ``server``, ``cut``, ``empty``, ``context``, ``no-tools``, ``no-json``, ``filtered``
-            or ``refused``.
+            or ``refused``; ``rows`` if too many rows of a table have failed.
         is_heard: Part of the answer was streamed, so another attempt would repeat it.
         status: The HTTP status with which the request was ``refused`` for an unknown reason, or 0.
+        usage: What the invalid answers took, for ``no-json``.
     """
 
-    def __init__(self, text: str, *, code: str, is_heard: bool = False, status: int = 0) -> None:
+    def __init__(
+        self,
+        text: str,
+        *,
+        code: str,
+        is_heard: bool = False,
+        status: int = 0,
+        usage: Usage | None = None,
+    ) -> None:
         super().__init__(text)
         self.code = code
         self.is_heard = is_heard
         self.status = status
+        self.usage = usage or Usage()
 
 
 class BudgetError(FlowError):
@@ -213,6 +226,10 @@ def default_url(provider: str, region: str) -> str:
 
 class ModelClient(Protocol):
     """One model, with its limit of requests, retries, cache and budget."""
+
+    @property
+    def settings(self) -> ModelSettings:
+        """The settings of its node, with the provider's defaults."""
 
     @property
     def at_once(self) -> int:

@@ -1,9 +1,10 @@
-"""Registers the run services for language models (`ChatModels`) and graphs (`Graphs`)."""
+"""Registers the run services for language models, their cached answers, and graphs."""
 
 from __future__ import annotations
 
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs, GraphSettings
+from vgd_kernel.features.ai.rows.cache import CacheFile
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import Receive
 from vgd_kernel.services.lazy_proxy import LazyProxy
@@ -30,7 +31,11 @@ class LangGraphs:
 
 
 def services(settings: Settings) -> dict[type, object]:
-    return {Graphs: LangGraphs(), ChatModels: LazyProxy(_chat_models)}
+    return {
+        Graphs: LangGraphs(),
+        ChatModels: LazyProxy(_chat_models),
+        CacheFile: CacheFile.of(settings),
+    }
 
 
 def _chat_models() -> ChatModels:

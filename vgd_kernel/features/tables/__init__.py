@@ -43,6 +43,7 @@ FEATURE = Feature(
         "nodes._step",
         "nodes.plot",
         "pdf",
+        "preview",
         "stored_times",
         "stray_text",
     ),

@@ -345,6 +345,11 @@ class _Types:
             self._outputs[key] = self._find(id, name, depth)
         return self._outputs[key]
 
+    def _follows_prompt(self, id: str) -> bool:
+        document = self._view.document
+        senders = (document.entry(each) for each in self._senders.get(id, ()) if each in document)
+        return any(has_type(sender, "prompt") for sender in senders)
+
     def _find(self, id: str, name: str, depth: int) -> frozenset[str]:
         document = self._view.document
         if id in document and not definition_of(document.entry(id)):  # else a port or an instance
@@ -352,6 +357,11 @@ class _Types:
             if config is None:
                 return frozenset()
             spec = config.spec
+            if name == "payload" and spec.table_mode:
+                if spec.is_in_table_mode(config.to_raw()):
+                    return frozenset({"table", "array", "object"})
+                if self._follows_prompt(id):  # one that names columns passes its table on
+                    return frozenset()
             own = resolve(spec.gives, config.to_raw()) if spec.gives else {}
             if name in own:
                 return frozenset(own[name])

@@ -4,10 +4,11 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import Any, Literal
 
-from pydantic import Field
+from pydantic import Field, field_validator
 
 from vgd_kernel.model.fields import Item
 from vgd_kernel.model.form import Form, hint
+from vgd_kernel.toolkit.llm.python_types import choices_of
 from vgd_kernel.toolkit.llm.schema_validator import Validator as Validator
 
 _KINDS: Mapping[str, tuple[str, Mapping[str, Any]]] = {
@@ -32,6 +33,17 @@ class Property(Item):
     choices: str = Field(default="", title="Choices", description="Comma-separated.")
     description: str = Field(default="", title="Description")
     required: bool = Field(default=True, title="Required")
+
+    @field_validator("choices", mode="before")
+    @classmethod
+    def _join_choices(cls, value: Any) -> Any:
+        """Accept a list, a ``Literal`` or an ``Enum``."""
+        choices = choices_of(value)
+        if choices is None:
+            return value
+        if any("," in choice for choice in choices):
+            raise ValueError("a choice with a comma needs a class or a JSON Schema")
+        return ", ".join(choices)
 
     def to_schema(self) -> dict[str, Any]:
         """Return the schema of its value."""
@@ -75,3 +87,20 @@ def object_schema(rows: Sequence[Property]) -> dict[str, Any]:
         "required": [row.name.strip() for row in rows if row.required],
         "additionalProperties": False,
     }
+
+
+def property_schemas(schema: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
+    """Return the schema of each property's values other than null, with references resolved."""
+
+    def simplified(part: Any) -> dict[str, Any]:
+        if not isinstance(part, dict):  # `true` allows any value
+            return {}
+        options = [each for each in part.get("anyOf", ()) if each != {"type": "null"}]
+        if len(options) == 1:
+            return simplified(options[0]) | part
+        if isinstance(kinds := part.get("type"), list) and len({*kinds} - {"null"}) == 1:
+            return part | {"type": next(kind for kind in kinds if kind != "null")}
+        definition = part.get("$ref", "").removeprefix("#/$defs/")
+        return {**schema.get("$defs", {}).get(definition, {}), **part}
+
+    return {name: simplified(part) for name, part in schema.get("properties", {}).items()}

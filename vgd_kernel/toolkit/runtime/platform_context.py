@@ -224,6 +224,9 @@ class PlatformContext(Context, Protocol):
     def handled(self, *, is_on_loop: bool) -> Message | None:
         """Return the message that a node of the run is handling in this task or thread."""
 
+    def has_default_timestamp(self, msg: Message) -> bool:
+        """Return whether ``map()`` sent no payload, so that it is still an *inject* node's time."""
+
     def count(self, amounts: Mapping[str, float]) -> None:
         """Increment the node's named counters, such as tokens."""
 

@@ -17,6 +17,7 @@ from urllib.parse import urlsplit
 
 from vgd_kernel.engine.delivery.lineage import handling
 from vgd_kernel.features.ai.chat_models import (
+    UNUSABLE,
     BudgetError,
     ModelError,
     ModelSettings,
@@ -62,10 +63,7 @@ _PROBE = {
         "required": ["word"],
     },
 }
-_UNUSABLE = frozenset({"key", "model", "quota", "unreachable"})
-"""Codes of failures that do not depend on what was asked."""
-
-_UNAVAILABLE = _UNUSABLE | failures.TRANSIENT | {"timeout"}
+_UNAVAILABLE = UNUSABLE | failures.TRANSIENT | {"timeout"}
 """Codes after which the fallback model is asked."""
 
 _EXTRA_PROVIDERS = ("bedrock", "gemini", "openrouter")
@@ -121,7 +119,7 @@ class Client:
         self._guard = guard_of(ctx.service)
         self.at_once = settings.at_once
         self._ctx = ctx
-        self._settings = settings
+        self.settings = settings
         self._cache = cache
         self._models = models
         self._places = ctx.places(settings.at_once)
@@ -161,7 +159,7 @@ class Client:
 
         client, tried = self, [self._ctx.id]
         while True:
-            settings = client._settings
+            settings = client.settings
             name = settings.model or settings.url
             try:
                 if errors and tools:
@@ -194,7 +192,7 @@ class Client:
         overrides: Mapping[str, Any],
     ) -> Reply:
         """Return this model's next turn, from the cache if it is there."""
-        settings = self._settings
+        settings = self.settings
         if settings.provider == "other" and (names := sorted(overrides.keys() - {"stop"})):
             text = f"The provider other cannot set {names[0]} for one request. Remove it."
             raise ModelError(text, code="refused")
@@ -242,11 +240,11 @@ class Client:
                 return
             try:
                 if await self._ignores_tools():
-                    raise failures.ignores_tools(self._settings)
+                    raise failures.ignores_tools(self.settings)
             except ModelError as error:
-                if error.code in _UNUSABLE and self._settings.fallback:
+                if error.code in UNUSABLE and self.settings.fallback:
                     return
-                if error.code in (*_UNUSABLE, "no-tools"):
+                if error.code in (*UNUSABLE, "no-tools"):
                     raise
             self._sees_tools = True
 
@@ -257,7 +255,7 @@ class Client:
         show their template. All of them count tokens, however: if a tool does not lengthen the
         prompt, it is not in the prompt, unless the server's count is wrong.
         """
-        if not is_compatible(self._settings):
+        if not is_compatible(self.settings):
             profile = (await asyncio.shield(self._loading)).model.profile or {}
             return profile.get("tool_calling") is False
 
@@ -267,8 +265,8 @@ class Client:
                 self._ctx,
                 [{"role": "user", "content": text}],
                 functions,
-                replace(Parameters.of(self._settings), max_tokens=tokens),
-                retried=() if self._settings.fallback else ("unreachable",),
+                replace(Parameters.of(self.settings), max_tokens=tokens),
+                retried=() if self.settings.fallback else ("unreachable",),
             )
             self._probe_tokens += reply.usage.input_tokens + reply.usage.output_tokens
             is_void = reply.usage.is_estimate or "tool_calls" in reply.turn
@@ -289,7 +287,7 @@ class Client:
         retried: Collection[str] = failures.TRANSIENT,
     ) -> tuple[Reply, Request]:
         """Send the request, retrying until it succeeds or fails permanently."""
-        connection, settings = await asyncio.shield(self._loading), self._settings
+        connection, settings = await asyncio.shield(self._loading), self.settings
         self._need_price()
         spent, attempt = Usage(), 0
         rejected: dict[str, str] = {}
@@ -334,7 +332,7 @@ class Client:
         """Log the parameters without which a request has succeeded, unless that is known."""
         for name in sorted(rejected.keys() - self._omitted - {"max_tokens"}):
             ctx.log(
-                f'The model "{self._settings.model}" does not accept {name}, so it is omitted. '
+                f'The model "{self.settings.model}" does not accept {name}, so it is omitted. '
                 f"({rejected[name]:.300})",
                 level="warn",
             )
@@ -353,17 +351,17 @@ class Client:
         Raises:
             ModelError: There is no next try.
         """
-        failure = failures.explain(error, self._settings)
+        failure = failures.explain(error, self.settings)
         delay_s = failures.retry_after_s(error, ctx.time())
         if delay_s is None:
             delay_s = failures.back_off_s(attempt, ctx.random())
-        elif delay_s > self._settings.timeout_s:
+        elif delay_s > self.settings.timeout_s:
             raise ModelError(
                 f"{failure} The provider asked to retry after {delay_s:.0f} s, which exceeds the "
                 "timeout.",
                 code=failure.code,
             ) from None
-        if attempt >= self._settings.retries:
+        if attempt >= self.settings.retries:
             tries = f" Failed after {attempt + 1} attempts." if attempt else ""
             raise ModelError(f"{failure}{tries}", code=failure.code) from None
         ctx.status("yellow", "ring", f"{failure.code}: retry in {delay_s:.1f} s")
@@ -389,7 +387,7 @@ class Client:
         return {"model": self._total.to_json(), "flow": spending(self._ctx)}
 
     def _load(self) -> Connection:
-        settings, provider = self._settings, self._settings.provider
+        settings, provider = self.settings, self.settings.provider
         cost_of(settings, {"input_tokens": 1, "output_tokens": 1})  # loads the price list
         if provider == "other":
             return Connection(settings, self._guard)
@@ -406,9 +404,9 @@ class Client:
 
     async def _check_loading(self) -> None:
         """Fail at startup if no request could work, and warn if the cost budget has no effect."""
-        if self._settings.budget.money and is_free(self._settings):
+        if self.settings.budget.money and is_free(self.settings):
             self._ctx.log(
-                f'The cost budget does not limit "{self._settings.model}", because a self-hosted '
+                f'The cost budget does not limit "{self.settings.model}", because a self-hosted '
                 "model counts as free. Enter its prices, or set a token budget.",
                 level="warn",
             )
@@ -417,7 +415,7 @@ class Client:
 
     def _need_price(self) -> None:
         budgets = (model.budget for model in self._models)
-        need_price(self._settings, budgets, "Enter the prices in the chat model (0 if it is free).")
+        need_price(self.settings, budgets, "Enter the prices in the chat model (0 if it is free).")
 
     async def _close(self) -> None:
         if self._loading.cancel():  # nothing is open yet, and imports can outlast the time to stop

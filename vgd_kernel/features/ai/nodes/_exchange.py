@@ -187,6 +187,7 @@ async def ask_for_object(
                 f"The JSON was truncated at the token limit: {reply.text[-80:]!r}. Increase "
                 '"Maximum output tokens" in the chat model.',
                 code="no-json",
+                usage=usage,
             )
         correction = f"That answer is wrong: {reason}. Answer again, with the JSON object alone."
         talk += [
@@ -199,4 +200,5 @@ async def ask_for_object(
         f"The model returned {reply.text[:200]!r}, and {reason}. It did not match the schema in "
         f"{ATTEMPTS} attempts. Improve the field descriptions, or choose a more capable model.",
         code="no-json",
+        usage=usage,
     )

@@ -11,8 +11,10 @@ from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import ModelClient, ModelError, Reply, Usage
 from vgd_kernel.features.ai.models.tool_usage import note_truncation
 from vgd_kernel.model import Context, Message, Receive, code_field, config_field
+from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.toolkit.llm.streaming import END, piece_of
+from vgd_kernel.toolkit.runtime.platform_context import platform
 
 MESSAGES_PER_SLOT = 4
 """Concurrent messages per model request slot, since some wait for a tool or a session."""
@@ -61,6 +63,17 @@ def is_whole(msg: Message) -> bool:
     return piece is None or piece.kind == END
 
 
+def refuse_timestamp(ctx: Context, msg: Message) -> None:
+    """Raise `FlowError` if ``map()`` got a record, so that the whole prompt would be the time."""
+    if platform(ctx).has_default_timestamp(msg) and not msg.get("images"):
+        raise FlowError(
+            'map() sends a dictionary as a message. This one has no "payload", so the model would '
+            "be asked about the inject node's timestamp. Pass strings, or "
+            '[{"payload": row} for row in rows]. To label a table, set column="NAME" in this node '
+            "and use call(table)."
+        )
+
+
 def handler(
     ctx: Context, client: ModelClient, work: Callable[[Message], Awaitable[Any]], *, in_order: bool
 ) -> Receive:
@@ -69,10 +82,12 @@ def handler(
     async def reporting(msg: Message) -> Any:
         if not is_whole(msg):
             return None
+        refuse_timestamp(ctx, msg)
         try:
             return await work(msg)
         except ModelError as error:
-            ctx.status("red", "ring", f"failed: {error.code}")
+            if error.code != "rows":  # that status has the counts
+                ctx.status("red", "ring", f"failed: {error.code}")
             raise
 
     return ctx.parallel(reporting, at_once=client.at_once * MESSAGES_PER_SLOT, in_order=in_order)

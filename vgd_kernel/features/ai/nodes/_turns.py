@@ -9,6 +9,7 @@ from typing import Any
 
 from vgd_kernel.features.ai.attachments import ATTACHED
 from vgd_kernel.features.ai.chat_models import Turn
+from vgd_kernel.features.ai.rows.node import ROW_PROMPT
 from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.system.encodings import marked_encoding
@@ -61,6 +62,11 @@ def question_turn(msg: Message) -> Turn:
     Raises:
         FlowError: There is nothing to ask, or too much, or an image is none.
     """
+    if ROW_PROMPT in msg:
+        raise FlowError(
+            "The prompt names columns, but this node cannot work row by row. Use a chat, classify "
+            "or structured output node, or split the table first."
+        )
     payload, attached = msg.get("payload"), msg.get("images") or []
     images = list(attached) if isinstance(attached, (list, tuple)) else [attached]
     if image_type(payload):

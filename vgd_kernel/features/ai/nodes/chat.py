@@ -2,15 +2,29 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
 from vgd_kernel.features.ai.chat_models import model_client
 from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import Exchange
-from vgd_kernel.features.ai.nodes._model_nodes import CHAT_FORM, COLOR
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
+from vgd_kernel.features.ai.rows.chat_rows import ChatRows
+from vgd_kernel.features.ai.rows.node import (
+    INPUT_FORM,
+    OPTIONS_FORM,
+    PER_MESSAGE,
+    PER_ROW,
+    RowNode,
+    answer_column_field,
+)
+from vgd_kernel.features.ai.rows.step import RowStep
+from vgd_kernel.model import Context, Message, NodeSpec, Receive
+from vgd_kernel.model.form import hint
 from vgd_kernel.toolkit.llm.sessions import Sessions, session_of
 
 
-class Chat(Node):
+class Chat(RowNode):
     """Asks a language model and sends its answer.
 
     **Input**: the question in `payload`; tables and objects are sent as JSON. Optional:
@@ -25,6 +39,10 @@ class Chat(Node):
     the model reached its token limit. When it is **streamed**, each message has `msg.piece`, and
     the last one, of the kind `end`, has the whole answer. The model's reasoning, including
     `<think>` text, is in `reasoning`.
+
+    **For each row of a table**: choose an input column, or write a prompt such as
+    `Summarize: {{text}}`. The table gains the columns `answer` and `answer_error`. Rows share no
+    memory, and answers are cached on disk.
 
     The node remembers its last 1,000 sessions. They survive edits, and restarts where the flow's
     state is stored: in a deployment, also on another worker, and with `flow.run(state="FILE")`.
@@ -41,6 +59,7 @@ class Chat(Node):
         color=COLOR,
         icon="chat",
         reaches="nothing",
+        table_mode="per_row",
         gives={"payload": ("string",)},
         modules=("langchain",),
         extra="ai",
@@ -60,7 +79,16 @@ class Chat(Node):
             "llm prompter",
         ),
         best_for=("openai", "llm", "chatgpt"),
-        form=CHAT_FORM,
+        form={
+            "model": hint("", ""),
+            **INPUT_FORM,
+            "system": hint(),
+            "answer_column": hint(when=PER_ROW),
+            "stream": hint(when=PER_MESSAGE),
+            **OPTIONS_FORM,
+            "memory": hint(section="Advanced", when=PER_MESSAGE),
+            **IN_ORDER_FORM,
+        },
     )
 
     model: str = shared.model_field()
@@ -68,6 +96,10 @@ class Chat(Node):
     stream: bool = shared.stream_field()
     memory: int = shared.memory_field()
     in_order: bool = shared.in_order_field(default=False)
+    answer_column: str = answer_column_field("answer")
+
+    def answer_columns(self) -> Mapping[str, Mapping[str, Any]]:
+        return {self.answer_column: {"type": "string"}}
 
     @property
     def passes_once(self) -> bool:
@@ -75,8 +107,11 @@ class Chat(Node):
 
     def start(self, ctx: Context) -> Receive:
         client, sessions = model_client(ctx, self.model), Sessions(ctx, self.memory)
+        rows = RowStep(ctx, self, ChatRows(ctx, client, [self.system]))
 
         async def work(msg: Message) -> Message | None:
+            if self.asks_per_row(msg):
+                return await rows.answer(msg)
             async with sessions.turn(session_of(msg)):
                 exchange = await Exchange.begin(msg, self.system, sessions)
                 if exchange is None:

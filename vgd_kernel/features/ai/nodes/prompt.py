@@ -6,6 +6,9 @@ from typing import Any, ClassVar, Self
 
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
+from vgd_kernel.features.ai.rows.columns import column_names, is_table, table_of
+from vgd_kernel.features.ai.rows.node import ROW_PROMPT
+from vgd_kernel.features.ai.rows.prompts import context_values, required_names
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked, field
@@ -22,6 +25,9 @@ class Prompt(Node):
 
     **Output**: the same message with the question in `payload`, and the instructions, if there are
     any, in `system`.
+
+    If `payload` is a table and placeholders name its columns, the table is passed on, and the next
+    *chat*, *classify*, *structured output* or *embed* node asks about each row.
     """
 
     spec = NodeSpec(
@@ -49,19 +55,19 @@ class Prompt(Node):
         return self
 
     def start(self, ctx: Context) -> Receive:
-        def look_up(name: str) -> Any:
-            scope, _, path = name.partition(".")
-            if path and scope in ("flow", "global"):
-                return ctx.context("flow" if scope == "flow" else "global").get(path)
-            return UNDEFINED
-
+        look_up = context_values(ctx)
         with field(ctx, "template"):
             question = compile_template(self.template, look_up, write=_write)
         with field(ctx, "system"):
             system = compile_template(self.system, look_up, write=_write)
+        names = {*required_names(self.template), *required_names(self.system)}
 
         def receive(msg: Message) -> None:
             if not is_whole(msg):
+                return
+            if _names_columns(names, msg):
+                msg[ROW_PROMPT] = {"template": self.template, "system": self.system}
+                ctx.send(msg)
                 return
             written = {"system": system(msg)} if self.system.strip() else {}
             marks = {"untrusted": True} if is_untrusted(msg) else {}
@@ -69,6 +75,14 @@ class Prompt(Node):
             ctx.send(msg)
 
         return receive
+
+
+def _names_columns(names: set[str], msg: Message) -> bool:
+    """Return whether a placeholder that the message lacks is a column of its table."""
+    unknown = {name for name in names if name.partition(".")[0] not in msg}
+    if not unknown or not is_table(msg.get("payload")):
+        return False
+    return not unknown.isdisjoint(column_names(table_of(msg)))
 
 
 def _write(name: str, value: Any) -> str:

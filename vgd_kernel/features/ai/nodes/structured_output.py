@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import Any, ClassVar, Self
 
 from pydantic import Field
@@ -11,16 +12,30 @@ from vgd_kernel.features.ai.nodes import _model_nodes as shared
 from vgd_kernel.features.ai.nodes._exchange import ask_for_object
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, IN_ORDER_FORM
 from vgd_kernel.features.ai.nodes._turns import is_untrusted, question_turn, system_turns
+from vgd_kernel.features.ai.rows.chat_rows import ChatRows
+from vgd_kernel.features.ai.rows.node import (
+    INPUT_FORM,
+    OPTIONS_FORM,
+    PER_ROW,
+    RowNode,
+)
+from vgd_kernel.features.ai.rows.step import RowStep
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive, code_field
+from vgd_kernel.model import Context, Message, NodeSpec, Receive, code_field, text_field
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import hint
 from vgd_kernel.system.json_schema import parse_schema
-from vgd_kernel.toolkit.llm.schemas import Property, check_rows, object_schema, rows_form
+from vgd_kernel.toolkit.llm.schemas import (
+    Property,
+    check_rows,
+    object_schema,
+    property_schemas,
+    rows_form,
+)
 
 
-class StructuredOutput(Node):
+class StructuredOutput(RowNode):
     """Uses a language model to extract the properties of an object, for example from an email.
 
     **Input**: as for a *chat* node: `payload`, and optionally `images` and `system`.
@@ -28,6 +43,10 @@ class StructuredOutput(Node):
     **Output**: the object in `payload`, checked against the properties; tokens, cost and seconds in
     `usage`. For nested objects, write a **JSON Schema** instead of rows. A property that is not
     required may be missing or `null`.
+
+    **For each row of a table**: choose an input column, or write a prompt such as
+    `{{title}}: {{body}}`. The table gains a typed column for each property, and `error`. Answers
+    are cached on disk.
 
     If the answer is invalid, the model receives the validation error and is asked once more. After
     that the message fails with the `msg.error.code` `no-json`.
@@ -40,6 +59,7 @@ class StructuredOutput(Node):
         icon="table",
         positional=("properties",),
         reaches="nothing",
+        table_mode="per_row",
         gives={"payload": ("object",)},
         modules=("langchain",),
         extra="ai",
@@ -54,9 +74,12 @@ class StructuredOutput(Node):
         ),
         form={
             "model": hint("", ""),
+            **INPUT_FORM,
             "properties": hint(),
             **rows_form("properties"),
             "system": hint(),
+            "prefix": hint(when=PER_ROW),
+            **OPTIONS_FORM,
             "json_schema": hint(section="Advanced"),
             **IN_ORDER_FORM,
         },
@@ -70,6 +93,7 @@ class StructuredOutput(Node):
         title="JSON Schema", language="json", description="Overrides the properties."
     )
     in_order: bool = shared.in_order_field(default=True)
+    prefix: str = text_field(title="Column prefix", description="For the names of the new columns.")
 
     @checked
     def _check_schema(self) -> Self:
@@ -84,14 +108,27 @@ class StructuredOutput(Node):
         check_rows(self.properties)
         return object_schema(self.properties)
 
+    def answer_columns(self) -> Mapping[str, Mapping[str, Any]]:
+        properties = property_schemas(self._schema())
+        if not properties:
+            raise FlowError('The JSON Schema has no "properties" that could be columns. Add them.')
+        return {self.prefix + name: schema for name, schema in properties.items()}
+
+    def error_column_name(self) -> str:
+        return self.error_column or f"{self.prefix}error"
+
     def start(self, ctx: Context) -> Receive:
         client = model_client(ctx, self.model)
         try:
             schema = self._schema()
         except ValueError as error:
             raise FlowError(f"The output format is not defined; expected {error}.") from None
+        rows = RowStep(ctx, self, ChatRows(ctx, client, [self.system], schema))
 
         async def work(msg: Message) -> Message:
+            if self.asks_per_row(msg):
+                return await rows.answer(msg)
+            rows.warn_of_whole_table(msg)
             turns = [*system_turns(self.system, msg.get("system")), question_turn(msg)]
             value, reply = await ask_for_object(client, ctx, turns, schema)
             if is_untrusted(msg):

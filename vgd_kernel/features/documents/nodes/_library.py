@@ -145,8 +145,8 @@ class Library:
         service: FindService = ctx.service
         self._ctx = ctx
         self._vectors: Vectors = service(Vectors)
-        self._choice = ctx.shared(embeddings) if embeddings else EmbeddingChoice()
-        if self._choice is None:
+        self.choice = ctx.shared(embeddings) if embeddings else EmbeddingChoice()
+        if self.choice is None:
             raise FlowError(
                 f'The embedding model "{embeddings}" is not running. Fix it in the form.'
             )
@@ -233,7 +233,7 @@ class Library:
 
     @cached_property
     def _embedder(self) -> Embedder:
-        return self._vectors.embedder(self._choice)
+        return self._vectors.embedder(self.choice)
 
     def _in_store(self, work: Callable[[Store], ResultT], create: bool) -> ResultT:
         if self._is_checked:  # a link may have taken its place

@@ -2,7 +2,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.features.ai.nodes._model_nodes import refuse_timestamp
+from vgd_kernel.features.ai.rows.node import (
+    INPUT_FORM,
+    OPTIONS_FORM,
+    PER_ROW,
+    RowNode,
+    answer_column_field,
+)
+from vgd_kernel.features.ai.rows.step import RowStep
 from vgd_kernel.features.documents.model import documents_of
+from vgd_kernel.features.documents.nodes._embedding_rows import EmbeddingRows
 from vgd_kernel.features.documents.nodes._library import Library
 from vgd_kernel.features.documents.nodes._specs import (
     COLOR,
@@ -10,11 +23,12 @@ from vgd_kernel.features.documents.nodes._specs import (
     embeddings_field,
     skip_file,
 )
-from vgd_kernel.model import Context, Message, Node, NodeSpec, Receive
+from vgd_kernel.model import Context, Message, NodeSpec, Receive
 from vgd_kernel.model.errors import VgdError
+from vgd_kernel.model.form import hint
 
 
-class Embed(Node):
+class Embed(RowNode):
     """Computes text embeddings: vectors that are close together for text with a similar meaning.
 
     **Input**: `payload` is a string, a document (`{text, metadata}`), or a list of either.
@@ -24,6 +38,9 @@ class Embed(Node):
     names the `model` and says how many vectors were `computed`; the others were found in a vector
     store of the flow. A file from *load* that cannot be embedded causes an error, and is passed on
     without documents, so that *vector store* can name it.
+
+    **For each row of a table**: choose an input column. The table gains the columns `vector` and
+    `vector_error`. Vectors are cached on disk.
 
     The default model is downloaded once (23 MB) and reads the first 512 tokens of its input, so put
     *chunk* before this node. *vector store* and *retrieve* compute embeddings themselves if you
@@ -36,18 +53,33 @@ class Embed(Node):
         color=COLOR,
         icon="vector",
         reaches="nothing",
+        table_mode="per_row",
         modules=MODEL_MODULES,
         extra="vectors",
         tags=("rag", "embeddings", "vector", "onnx", "minilm", "similarity", "openai"),
+        form={
+            "embeddings": hint(),
+            **INPUT_FORM,
+            "answer_column": hint(when=PER_ROW),
+            **OPTIONS_FORM,
+        },
     )
 
     embeddings: str = embeddings_field()
+    answer_column: str = answer_column_field("vector")
+
+    def answer_columns(self) -> Mapping[str, Mapping[str, Any]]:
+        return {self.answer_column: {"type": "array"}}
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message loads the model."""
         library = Library(ctx, embeddings=self.embeddings)
+        rows = RowStep(ctx, self, EmbeddingRows(library))
 
         async def work(msg: Message) -> Message:
+            refuse_timestamp(ctx, msg)
+            if self.asks_per_row(msg):
+                return await rows.answer(msg)
             documents = documents_of(msg.get("payload"))
             try:
                 computed = await library.embed(documents, as_lists=True)

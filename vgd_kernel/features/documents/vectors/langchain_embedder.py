@@ -6,7 +6,8 @@ import time
 from collections.abc import Callable, Sequence
 from typing import Any, Self
 
-from vgd_kernel.features.ai.models.failures import retry_after_s
+from vgd_kernel.features.ai.chat_models import ModelError, ModelSettings
+from vgd_kernel.features.ai.models.failures import explain, retry_after_s
 from vgd_kernel.features.documents.model import EmbeddingChoice
 from vgd_kernel.features.documents.vectors.chunks import vector_of
 from vgd_kernel.model.errors import FlowError, PeerError
@@ -99,9 +100,10 @@ class LangChainEmbedder:
             cause = error if hasattr(error, "status_code") else error.__cause__
             status = getattr(cause, "status_code", None) or getattr(cause, "code", None)
             advice = _ADVICE.get(str(status), "Check its URL, name and API key")
-            raise PeerError(
+            raise ModelError(
                 f"The embedding model {self.model}{place} returned no vectors: "
-                f"{_reason(error, self._choice)}. {advice}."
+                f"{_reason(error, self._choice)}. {advice}.",
+                code=explain(error, ModelSettings("other")).code,
             ) from None
 
 

@@ -15,10 +15,12 @@ from itertools import islice
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
 from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, cleanups
 from vgd_kernel.features.tables.inspection.column_renames import plan_renames
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
+from vgd_kernel.features.tables.inspection.trials import try_step, with_only
 from vgd_kernel.features.tables.inspection.upstream import (
     LastMessages,
     UnapprovedAddressError,
@@ -98,6 +100,7 @@ class TablePreviews:
     def questions(self) -> Mapping[str, Ask]:
         return {
             "table.preview": self.preview,
+            "table.try": self.try_rows,
             "table.files": self.files,
             "table.rename": self.rename,
         }
@@ -142,6 +145,35 @@ class TablePreviews:
         answer = folder_of(service).wrap(self._answer)
         return await asyncio.to_thread(answer, flow, entry, visit, addresses, service)
 
+    async def try_rows(
+        self,
+        flow: Sequence[Mapping[str, Any]],
+        entry: Mapping[str, Any],
+        addresses: Sequence[str] = (),
+    ) -> dict[str, Any]:
+        """Run a step on its first rows. Return their ``result``, and an ``estimate`` for all."""
+        services, registry = self._services(), self._registry()
+        folder = folder_of(services.__getitem__)
+        plan, node = await asyncio.to_thread(self._compile, flow, entry)
+        upstream = self._upstream(plan, addresses, services.__getitem__)
+        arrivals = await asyncio.to_thread(folder.wrap(upstream.arrivals), node.id)
+        if not arrivals:
+            raise FlowError("This node has no input yet. Run the steps before it.")
+        environment = asked_by(flow).visible(self._environment())
+        options = RunOptions(services=services, environment=environment)
+        document = with_only(plan.document, entry["id"], registry)
+        rows, estimate = await try_step(document, node.id, arrivals[0].msg, registry, options)
+        if upstream.is_cut:
+            estimate += " This covers only the previewed rows; the whole table is larger."
+        table = _as_table(rows)
+        return {"result": None if table is None else summarize(table), "estimate": estimate}
+
+    def _upstream(self, plan: Plan, addresses: Sequence[str], service: FindService) -> Upstream:
+        return Upstream(
+            plan, flow_policy(plan), self._last, addresses, locate=file_locator(service),
+            variables=lambda: service(Variables), sandboxes=lambda: service(Sandboxes),
+        )  # fmt: skip
+
     def _answer(
         self,
         flow: Sequence[Mapping[str, Any]],
@@ -152,14 +184,11 @@ class TablePreviews:
     ) -> dict[str, Any]:
         others = [each for each in flow if each["id"] != entry["id"]]
         plan, node = self._compile(flow, entry)
-        upstream = Upstream(
-            plan, flow_policy(plan), self._last, addresses, locate=file_locator(service),
-            variables=lambda: service(Variables), sandboxes=lambda: service(Sandboxes),
-        )  # fmt: skip
+        upstream = self._upstream(plan, addresses, service)
         answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
         try:
             inputs, key = self._inputs, (visit, entry["id"], others, upstream.last.count)
-            if inputs is None or not visit or inputs.key != key:
+            if inputs is None or not visit or inputs.key != key or inputs.needs_run:
                 arrivals = upstream.arrivals(node.id)
                 inputs = self._inputs = _Inputs(key, arrivals, upstream.is_cut, upstream.needs_run)
             upstream.needs_run = inputs.needs_run

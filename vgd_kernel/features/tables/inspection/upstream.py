@@ -27,6 +27,7 @@ from vgd_kernel.model.catalog.labels import node_label
 from vgd_kernel.model.document.pins import pins_of
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.message import Message
+from vgd_kernel.model.node import Node
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
@@ -81,9 +82,13 @@ class LastMessages:
 
     Attributes:
         count: The number of messages recorded so far.
+        sent_by: Returns the last message on a node's output, if the flow has retained it.
     """
 
-    def __init__(self) -> None:
+    def __init__(
+        self, sent_by: Callable[[str, int], Message | None] = lambda node, port: None
+    ) -> None:
+        self.sent_by = sent_by
         self.count = 0
         self._by_node: dict[str, dict[object, tuple[Message, bool]]] = {}
 
@@ -96,7 +101,7 @@ class LastMessages:
         removers = []
         nodes = {id: plan for id in run.counters() if (plan := run.plan_of(id)) is not None}
         for id, node in nodes.items():
-            if hasattr(node.config, "preview"):
+            if _previews_result(node.config) or _is_in_table_mode(node):
                 senders = [sender.config for sender, _ in senders_of(nodes, id)]
                 if not senders or not all(map(_always_has_preview, senders)):
                     take = partial(self._take, id, max(1, len(senders)))
@@ -169,7 +174,7 @@ class Upstream:
                 arrivals += [Arrival(*origin, msg) for msg in pinned]
             elif isinstance(sender.config, NotebookVariable):
                 arrivals.append(Arrival(*origin, {"payload": self._value_of(sender.config)}))
-            elif not isinstance(sender.config, Previews):
+            elif not _previews_result(sender.config):
                 unknown.append(origin)
             elif sender.id != id and sender.id not in visited:
                 try:
@@ -252,7 +257,7 @@ class Upstream:
         if not senders:
             return []
         known = [_columns(arrival.msg) for arrival in previewed]
-        seen = self.last.of(id)
+        seen = self._retained_inputs(id) or self.last.of(id)
         seen = sorted(seen, key=lambda item: _columns(item[0]) not in known)[-len(senders) :]
         is_started_only = all(self.plan.nodes[sender].type == "inject" for sender, _ in senders)
         config = self.plan.nodes[id].config
@@ -264,6 +269,13 @@ class Upstream:
         self.is_cut |= any(is_cut for _, is_cut in seen)
         origin = senders[0] if len(senders) == 1 else ("", "")
         return [Arrival(*origin, msg) for msg, _ in seen]
+
+    def _retained_inputs(self, id: str) -> list[tuple[Message, bool]]:
+        """Return the input of a step that must not run just to record it, because that is paid."""
+        if not _is_in_table_mode(self.plan.nodes[id]):
+            return []
+        sent = (self.last.sent_by(node.id, port) for node, port in senders_of(self.plan.nodes, id))
+        return [(msg, False) for msg in sent if msg is not None]
 
     def _result(
         self, node: NodePlan, visited: tuple[str, ...]
@@ -285,8 +297,16 @@ class Upstream:
         return self._results[node.id]
 
 
-def _always_has_preview(node: object) -> bool:
-    return hasattr(node, "preview") and not isinstance(node, Pipe)
+def _is_in_table_mode(node: NodePlan) -> bool:
+    return node.config is not None and node.config.spec.is_in_table_mode(node.entry)
+
+
+def _previews_result(node: Node | None) -> bool:
+    return node is not None and hasattr(node, "preview") and not node.spec.table_mode
+
+
+def _always_has_preview(node: Node | None) -> bool:
+    return _previews_result(node) and not isinstance(node, Pipe)
 
 
 def _label(node: NodePlan) -> str:

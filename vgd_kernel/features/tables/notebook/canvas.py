@@ -6,6 +6,10 @@ from typing import TYPE_CHECKING
 
 from vgd_kernel.features.tables.inspection.previews import TablePreviews
 from vgd_kernel.features.tables.inspection.upstream import LastMessages
+from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.message import Message
+from vgd_kernel.notebook.loop import engine_loop
+from vgd_kernel.notebook.node_values import output_of, own_copy
 from vgd_kernel.settings import process_environment
 
 if TYPE_CHECKING:
@@ -13,8 +17,17 @@ if TYPE_CHECKING:
 
 
 def attach(backend: CanvasBackend) -> None:
-    """Add the questions ``table.preview``, ``table.files`` and ``table.rename``."""
-    flow, last = backend.flow, LastMessages()
+    """Add the questions ``table.preview``, ``table.try``, ``table.files`` and ``table.rename``."""
+    flow = backend.flow
+
+    def sent_by(node: str, port: int) -> Message | None:
+        data = engine_loop().call(flow.inspection.retention.node_data, node)
+        try:
+            return None if data is None else own_copy(output_of(data, node, port, None))
+        except FlowError:  # it has sent nothing, or too much to retain
+            return None
+
+    last = LastMessages(sent_by)
     flow.inspection.on_prepare(last.prepare)
     tables = TablePreviews(
         lambda: flow.registry, last, process_environment, backend.secrets.inject, backend.services

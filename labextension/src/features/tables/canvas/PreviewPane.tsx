@@ -6,11 +6,14 @@ import { useEditor } from '../../../canvas/context.js';
 import { Figure } from '../../../canvas/Figure.js';
 import { Icon } from '../../../canvas/icons.js';
 import type { PreviewState } from './usePreview.js';
+import { useTrial, type Trial } from './useTrial.js';
 
-export function PreviewPane(props: PreviewState & { readonly node: string }): JSX.Element {
-  const { preview, isStale, reload } = props;
+export function PreviewPane(props: PreviewState): JSX.Element {
+  const { preview, isStale, trialDraft, reload } = props;
   const [isOpen, setOpen] = useState(true);
-  const { problem, result, figures, notes, isCut } = preview;
+  const { problem, figures, notes, isCut } = preview;
+  const trial = useTrial(trialDraft);
+  const result = trial.result ?? preview.result;
   return (
     <section
       className="vgd-rows"
@@ -59,6 +62,7 @@ export function PreviewPane(props: PreviewState & { readonly node: string }): JS
               <p key={note}>{note}</p>
             ))}
           </div>
+          {trialDraft && result && !problem ? <TrialBar {...trial} /> : null}
           <div className="vgd-rows-body" tabIndex={0} role="group" aria-label="Result">
             <Placeholder {...props} />
             {figures.map((figure, index) => (
@@ -72,14 +76,31 @@ export function PreviewPane(props: PreviewState & { readonly node: string }): JS
   );
 }
 
+function TrialBar({ estimate, error, isRunning, start }: Trial): JSX.Element {
+  const outcome = error ?? estimate ?? 'The model is asked only in a trial or a run.';
+  return (
+    <div className="vgd-rows-trial">
+      <button
+        type="button"
+        className="vgd-button"
+        data-testid="table-try"
+        disabled={isRunning}
+        onClick={() => void start()}
+      >
+        Try on 5 rows
+      </button>
+      <span role="status" className={error && 'vgd-finding'} data-testid="table-estimate">
+        {isRunning ? 'Asking the model…' : outcome}
+      </span>
+    </div>
+  );
+}
+
 /** Explains why there is no preview, with a button that loads one. */
-function Placeholder({
-  preview,
-  node,
-  reload
-}: PreviewState & { node: string }): JSX.Element | null {
+function Placeholder({ preview, runTo, trialDraft, reload }: PreviewState): JSX.Element | null {
   const { host } = useEditor();
   const { needs, address } = preview;
+  const runLabel = trialDraft ? 'Run the steps before' : 'Run up to here';
   if (preview === NO_PREVIEW) return <p className="vgd-rows-lack">Loading data…</p>;
   if (needs === '') return null;
   if (needs === 'wire') {
@@ -97,11 +118,11 @@ function Placeholder({
         className="vgd-button"
         data-testid={`table-${needs}`}
         onClick={() => {
-          if (needs === 'run') host.runPart(node, 'to', {});
+          if (needs === 'run') host.runPart(runTo, 'to', {});
           else reload(address);
         }}
       >
-        {needs === 'run' ? 'Run up to here' : 'Load data'}
+        {needs === 'run' ? runLabel : 'Load data'}
       </button>
     </p>
   );

@@ -40,9 +40,9 @@ function PreviewProvider(props: FormProps & { readonly children: ReactNode }): J
   );
 }
 
-function Preview({ node }: { readonly node: string }): JSX.Element | null {
+function Preview(): JSX.Element | null {
   const previewing = useContext(PreviewingContext);
-  return previewing && <PreviewPane {...previewing} node={node} />;
+  return previewing && <PreviewPane {...previewing} />;
 }
 
 function offerRename(scope: SaveScope, before: Entry): void {

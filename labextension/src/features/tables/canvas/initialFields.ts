@@ -1,13 +1,19 @@
-/** Defaults of new nodes: an automatic chart, and names after the source file or the flow. */
+/** Defaults of new nodes: row mode after a table, an automatic chart, and names after the source. */
 
 import type { EditorState } from '../../../canvas/state.js';
 import { textOf, type JsonObject } from '../../../model/entry.js';
 import { builtinType } from '../../../model/palette.js';
+import { carriedBy } from '../../../model/suggestions.js';
 import { leadsTo } from '../../../model/upstream.js';
 
 export function initialFields(typeName: string, state: EditorState, source?: string): JsonObject {
   const { snapshot, palette, host, ui } = state;
   const type = builtinType(palette, typeName);
+  const tableMode = palette.get(typeName)?.tableMode;
+  if (tableMode && source) {
+    const { kind } = carriedBy({ node: source, port: 0 }, false, snapshot.byId, palette);
+    return { [tableMode]: kind === 'table' };
+  }
   if (type === 'plot') return { kind: 'auto' };
   if (type !== 'report' && type !== 'write table') return {};
   const reader = snapshot.entries.find(

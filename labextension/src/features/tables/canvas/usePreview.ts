@@ -2,6 +2,8 @@
 
 import { createContext, useEffect, useMemo, useRef, useState } from 'react';
 import { newId, type Entry, type JsonObject } from '../../../model/entry.js';
+import { isInTableMode } from '../../../model/palette.js';
+import { sendersOf } from '../../../model/senders.js';
 import { reasonOf } from '../../../model/reason.js';
 import { NO_PREVIEW, parsePreview, type TablePreview } from '../model/tables.js';
 import { useEditor, useLive, useSnapshot } from '../../../canvas/context.js';
@@ -11,12 +13,16 @@ import type { Draft } from '../../../canvas/form/form.js';
 const PAUSE_MS = 150;
 
 /** URLs that the user has allowed, until the page closes. */
-const addresses = new Set<string>();
+export const addresses = new Set<string>();
 
 export interface PreviewState {
   readonly preview: TablePreview;
   /** The preview is of an earlier state of the form, or there is none yet. */
   readonly isStale: boolean;
+  /** The node up to which a run provides the missing input. */
+  readonly runTo: string;
+  /** The form's values as JSON if only a trial shows the node's result, and otherwise empty. */
+  readonly trialDraft: string;
   /** Reloads the data. An `address` is allowed from now on. */
   readonly reload: (address?: string) => void;
 }
@@ -27,18 +33,20 @@ export const PreviewContext = createContext<TablePreview>(NO_PREVIEW);
 /** Null if the node has no preview or the host has no kernel. */
 export function usePreview(entry: Entry, values: Draft): PreviewState | null {
   const { host, store, live, palette } = useEditor();
+  const type = palette.get(entry.type);
+  const isPaid = isInTableMode(values, type);
   const isOn =
-    palette.get(entry.type)?.previews === true &&
-    (host.capabilities.files ?? host.capabilities.run);
-  const { entries } = useSnapshot(store);
+    (type?.previews === true || isPaid) && (host.capabilities.files ?? host.capabilities.run);
+  const { entries, byId } = useSnapshot(store);
+  const [runTo = entry.id] = isPaid ? (sendersOf(byId).get(entry.id) ?? []) : [];
   const [visit, setVisit] = useState(newId);
   const [answer, setAnswer] = useState<{ to: unknown; preview: TablePreview } | null>(null);
   const needsRun = answer?.preview.needs === 'run';
   // an incoming message triggers a reload only while the preview needs a run
   const received = useLive(
     live,
-    view => (needsRun ? view.node(entry.id).received : 0),
-    `node:${entry.id}`
+    view => (needsRun ? String(view.node(runTo)[isPaid ? 'sent' : 'received']) : ''),
+    `node:${runTo}`
   );
   const draft = isOn ? JSON.stringify(values) : '';
   const question = useMemo(
@@ -73,6 +81,8 @@ export function usePreview(entry: Entry, values: Draft): PreviewState | null {
   return {
     preview: answer?.preview ?? NO_PREVIEW,
     isStale: answer?.to !== question,
+    runTo,
+    trialDraft: isPaid ? draft : '',
     reload: address => {
       if (address) addresses.add(address);
       setVisit(newId());

@@ -1,0 +1,111 @@
+"""Reads the rows of a table, and adds answers to it as typed columns."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from vgd_kernel.features.ai.rows.model import Answer
+from vgd_kernel.features.ai.rows.node import RowNode
+from vgd_kernel.model.errors import FlowError
+
+if TYPE_CHECKING:
+    import pandas as pd
+
+Table: TypeAlias = "pd.DataFrame | list[Mapping[str, Any]]"
+
+_DTYPES = {"integer": "Int64", "number": "float64", "boolean": "boolean", "date": "datetime64[us]"}
+
+
+def is_frame(value: Any) -> bool:
+    """Return whether a value is a table of pandas, polars or Arrow, without importing them."""
+    return hasattr(type(value), "columns")
+
+
+def is_table(value: Any) -> bool:
+    if isinstance(value, list):
+        return all(isinstance(row, Mapping) for row in value)
+    return is_frame(value)
+
+
+def table_of(msg: Mapping[str, Any]) -> Table:
+    """Return the payload as a table. An object is one row.
+
+    Raises:
+        FlowError: It is no table.
+    """
+    from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
+
+    payload = table_payload(msg)
+    if isinstance(payload, Mapping):
+        return [payload]
+    if not is_table(payload):
+        raise FlowError(
+            f"This node works row by row, but msg.payload is {payload!r:.40}. Send a table, a list "
+            "of objects or one object."
+        )
+    return payload if isinstance(payload, list) else to_frame(payload)
+
+
+def column_names(table: Table) -> list[str]:
+    if isinstance(table, list):
+        return list(dict.fromkeys(name for row in table for name in row))
+    return [str(name) for name in table.columns]
+
+
+def records_of(table: Table, names: Sequence[str]) -> Iterator[dict[str, Any]]:
+    """Yield some cells of each row, with None for every kind of missing value."""
+    import pandas as pd
+
+    if isinstance(table, list):
+        columns = [[row.get(name) for row in table] for name in names]
+    else:
+        positions = map(column_names(table).index, names)
+        columns = [table.iloc[:, position].tolist() for position in positions]
+    for cells in zip(*columns, strict=True):
+        values = (None if pd.isna(cell) is True else cell for cell in cells)
+        yield dict(zip(names, values, strict=True))
+
+
+def check_new_columns(node: RowNode, table: Table) -> None:
+    """Raise `FlowError` if the node would overwrite a column."""
+    existing, answers = column_names(table), node.answer_columns()
+    field = "prefix" if hasattr(node, "prefix") else "answer_column"
+    for name in answers:
+        if name in existing:
+            raise FlowError(f'The table already has a column "{name}". Set another {field}.')
+    if (name := node.error_column_name()) in (*existing, *answers):
+        raise FlowError(f'There is already a column "{name}". Set another error_column.')
+
+
+def with_answers(node: RowNode, table: Table, answers: Sequence[Answer]) -> Table:
+    """Return a copy of the table with the answer columns and the error column."""
+    schemas = node.answer_columns()
+    columns = {
+        name: [answer.cells[position] if answer.cells else None for answer in answers]
+        for position, name in enumerate(schemas)
+    }
+    columns[node.error_column_name()] = [answer.error or None for answer in answers]
+    if isinstance(table, list):
+        return [
+            {**row, **{name: values[number] for name, values in columns.items()}}
+            for number, row in enumerate(table)
+        ]
+    result = table.copy(deep=False)
+    for name, values in columns.items():
+        result[name] = _typed(values, schemas.get(name, {"type": "string"})).array
+    return result
+
+
+def _typed(values: list[Any], schema: Mapping[str, Any]) -> pd.Series[Any]:
+    """Return a column whose type depends on the schema, and not on which rows have failed."""
+    import pandas as pd
+
+    kind = "date" if schema.get("format") == "date" else str(schema.get("type"))
+    text_type = pd.Series([""]).dtype  # it differs between pandas 2 and 3
+    dtype: Any = text_type if kind == "string" else _DTYPES.get(kind, object)
+    cells = pd.Series(values, dtype=object)
+    try:
+        return cells.astype(dtype)
+    except (OverflowError, TypeError, ValueError):  # such as an integer of more than 64 bits
+        return cells

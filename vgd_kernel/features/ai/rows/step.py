@@ -1,0 +1,209 @@
+"""`RowStep`: handles a table in a running node, and reports its progress and cost."""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import cached_property
+from statistics import fmean
+from typing import Any
+
+from vgd_kernel.features.ai.chat_models import ModelError, Usage
+from vgd_kernel.features.ai.models.spending import CHARACTERS_PER_TOKEN
+from vgd_kernel.features.ai.rows.answers import StoredAnswers, TableAnswers
+from vgd_kernel.features.ai.rows.columns import (
+    Table,
+    check_new_columns,
+    is_frame,
+    table_of,
+    with_answers,
+)
+from vgd_kernel.features.ai.rows.model import Answer, RowModel
+from vgd_kernel.features.ai.rows.node import ROW_PROMPT, RowNode
+from vgd_kernel.features.ai.rows.prompts import RowPrompts, context_values
+from vgd_kernel.features.ai.step_totals import add_earlier_steps
+from vgd_kernel.features.tables.preview import Preview
+from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.toolkit.runtime.step_progress import StepProgress
+
+PROGRESS_S = 0.25
+
+
+class RowStep(StepProgress):
+    """Row mode for one running node. It shares itself, for progress bars and trials."""
+
+    def __init__(self, ctx: Context, node: RowNode, model: RowModel) -> None:
+        super().__init__(unit="rows")
+        self._ctx, self._node, self._model = ctx, node, model
+        self._has_warned = False
+        ctx.share(self)
+
+    @cached_property
+    def _stored(self) -> StoredAnswers:
+        return StoredAnswers(self._ctx, self._model, is_enabled=self._node.cache)
+
+    async def answer(self, msg: Message) -> Message:
+        """Return the message with the answers in its table.
+
+        Raises:
+            VgdError: The input is invalid, the model is unusable, or too many rows have failed.
+        """
+        began_s = self._ctx.now()
+        table, answers = await self._prepare(msg)
+        await self._ask_all(answers)
+        result = await asyncio.to_thread(with_answers, self._node, table, answers.of_rows())
+        self._report(msg, answers)
+        msg["payload"] = result[0] if isinstance(msg["payload"], Mapping) else result
+        for name in (ROW_PROMPT, "system"):  # they must not reach the next model
+            msg.pop(name, None)
+        seconds = self._ctx.now() - began_s
+        msg["usage"] = replace(answers.spent, seconds=seconds, cached=answers.cached_rows).to_json()
+        msg["usage_by_column"] = msg.get("usage_by_column", {}) | self._usage_by_column(answers)
+        return add_earlier_steps(msg)
+
+    async def try_rows(self, msg: Mapping[str, Any], count: int) -> tuple[Table, str]:
+        """Return the first rows with their answers, and an estimate for the others."""
+        table, answers = await self._prepare(msg)
+        await answers.ask(answers.missing(count), max_failed=1)
+        head = table[:count] if isinstance(table, list) else table.head(count)
+        estimate = await asyncio.to_thread(self._estimate, answers)
+        return with_answers(self._node, head, answers.of_rows(count)), estimate
+
+    def warn_of_whole_table(self, msg: Message) -> None:
+        """Warn once if a table is about to become a single prompt."""
+        payload: Any = msg.get("payload")
+        is_query_result = "sql" in msg and isinstance(payload, list)
+        if (is_frame(payload) or is_query_result) and len(payload) > 1 and not self._has_warned:
+            self._has_warned = True
+            text = (
+                f"The table's {len(payload):,} rows became one prompt, with one answer. For an "
+                'answer per row, set column="NAME", or select "For each row of a table".'
+            )
+            self._ctx.log(text, level="warn", msg=msg)
+
+    async def _prepare(self, msg: Mapping[str, Any]) -> tuple[Table, TableAnswers]:
+        table = await asyncio.to_thread(table_of, msg)
+        check_new_columns(self._node, table)
+        prompts = RowPrompts(self._node, msg, table, context_values(self._ctx))
+        answers = TableAnswers(self._model, self._stored, await asyncio.to_thread(list, prompts))
+        await answers.load()
+        return table, answers
+
+    async def _ask_all(self, answers: TableAnswers) -> None:
+        self._show_progress(answers)
+        timer = self._ctx.every(PROGRESS_S, self._show_progress, answers)
+        try:
+            await answers.ask(answers.missing(), self._node.max_failed)
+            if answers.exceeds(self._node.max_failed):
+                raise ModelError(
+                    f"{answers.failed_rows:,} of {len(answers.prompts):,} rows failed, which is "
+                    f"more than max_failed={self._node.max_failed:g} allows, so the step stopped. "
+                    f"{answers.first_failure()}",
+                    code="rows",
+                )
+        except VgdError as error:
+            self._ctx.status("red", "ring", f"failed at {_status(answers)}")
+            if self._stored.is_enabled and any(each.cells for each in answers.by_prompt.values()):
+                error.args = (f"{error} The answers so far are cached for the next run.",)
+            raise
+        except asyncio.CancelledError:
+            self._ctx.status("grey", "ring", f"canceled at {_status(answers)}")
+            raise
+        finally:
+            timer.cancel()
+            self.total = 0
+
+    def _show_progress(self, answers: TableAnswers) -> None:
+        self.done, self.total = answers.done_rows, len(answers.prompts)
+        self.text = " · ".join(_facts(answers))
+        self._ctx.status("blue", "dot", _status(answers))
+
+    def _report(self, msg: Message, answers: TableAnswers) -> None:
+        warnings = []
+        if answers.failed_rows:
+            warnings.append(
+                f"{answers.failed_rows:,} of {len(answers.prompts):,} rows failed; see the column "
+                f'"{self._node.error_column_name()}". {answers.first_failure()}'
+            )
+        if fallbacks := [each.fallback for each in answers.of_rows() if each.fallback]:
+            warnings.append(
+                f'The fallback model "{fallbacks[0]}" answered {len(fallbacks):,} of '
+                f"{len(answers.prompts):,} rows. The next run asks about them again."
+            )
+        for text in warnings:
+            self._ctx.log(text, level="warn", msg=msg)
+        self._ctx.status("yellow" if warnings else "green", "dot", _status(answers))
+
+    def _usage_by_column(self, answers: TableAnswers) -> dict[str, dict[str, Any]]:
+        """Count cached answers too, so that a rerun compares two prompts as the first run did."""
+        every = answers.by_prompt.values()
+        own = self._model.priced(sum((each.usage for each in every if not each.fallback), Usage()))
+        usage = sum((each.usage for each in every if each.fallback), own)
+        total = {
+            "model": self._model.name,
+            "input_tokens": usage.input_tokens,
+            "output_tokens": usage.output_tokens,
+            "cost": usage.cost,
+        }
+        return {name: dict(total) for name in self._node.answer_columns()}
+
+    def _estimate(self, answers: TableAnswers) -> str:
+        """Describe what a run would take, from the known answers and the prompts' lengths."""
+        known = {prompt: each.usage for prompt, each in answers.by_prompt.items() if each.cells}
+        if not known:
+            return "No row was answered, so there is no estimate."
+        pending = set(filter(None, answers.prompts))
+        if self._stored.is_enabled:
+            pending -= known.keys()
+        if not pending:
+            return "All answers are cached, so a run costs nothing."
+        text = f"A run asks about {len(pending):,} of {len(answers.prompts):,} rows"
+        sample = sum(known.values(), Usage())
+        if not sample.input_tokens:  # embedding models report none
+            return f"{text}."
+        usual_length = fmean(len(prompt.text) for prompt in known)
+        extra_length = sum(len(prompt.text) - usual_length for prompt in pending)
+        scale = len(pending) / len(known)
+        read = max(0, round(sample.input_tokens * scale + extra_length / CHARACTERS_PER_TOKEN))
+        written = round(sample.output_tokens * scale)
+        growth = (read + written) / (sample.input_tokens + sample.output_tokens)
+        cost = None if sample.cost is None else sample.cost * growth
+        cost = self._model.priced(Usage(read, written, cost)).cost
+        price = "at an unknown price" if cost is None else f"cost {_amount(cost)}"
+        return f"{text}. Estimate: {read + written:,} tokens, {price}."
+
+
+def _status(answers: TableAnswers) -> str:
+    return " · ".join([f"{answers.done_rows:,} of {len(answers.prompts):,} rows", *_facts(answers)])
+
+
+def _facts(answers: TableAnswers) -> list[str]:
+    counts = {
+        "failed": answers.failed_rows,
+        "empty": answers.empty_rows,
+        "cached": answers.cached_rows,
+        "tokens": answers.spent.input_tokens + answers.spent.output_tokens,
+    }
+    facts = [f"{count:,} {name}" for name, count in counts.items() if count]
+    if answers.spent.cost:
+        facts.append(f"cost {_amount(answers.spent.cost)}")
+    return facts
+
+
+def _amount(cost: float) -> str:
+    return f"{cost:,.2f}" if cost >= 0.1 else f"{cost:.6f}".rstrip("0").rstrip(".")
+
+
+def preview_of(node: RowNode, msg: Mapping[str, Any]) -> Preview:
+    """Check a node against its input, and return that with empty answer columns."""
+    from vgd_kernel.features.tables.nodes._frames import to_frame
+
+    def look_up(name: str) -> Any:
+        return "" if name.startswith(("flow.", "global.")) else UNDEFINED
+
+    table = to_frame(table_of(msg))
+    check_new_columns(node, table)
+    list(RowPrompts(node, msg, table.head(), look_up))
+    return Preview(table=to_frame(with_answers(node, table, [Answer()] * len(table))))
