@@ -93,6 +93,9 @@ class VgdError(Exception):
     bad_rows: BadRows | None = None
     """The rows of a table that caused it, if they are known."""
 
+    original_type: str = ""
+    """The class name of an error in another process that this one stands for."""
+
     @cached_property
     def seen(self) -> str:
         """The problem, without the advice; suitable for a node's status."""
@@ -498,3 +501,14 @@ __all__ = (
     "user_frames",
     "wanted",
 )
+
+
+def error_type(error: str | BaseException) -> str:
+    """Return the name of an error's type, which reveals neither code nor data."""
+    if isinstance(error, str):
+        return "Error"
+    if isinstance(error, ThrownError):
+        return error.kind
+    if isinstance(error, VgdError) and error.original_type:
+        return error.original_type
+    return type(error).__name__

@@ -13,6 +13,7 @@ from vgd_kernel.features.jobs.launcher import RunLauncher, reason_of
 from vgd_kernel.features.jobs.model import Job, JobRun, Progress, RunState
 from vgd_kernel.features.jobs.notifier import Notifier, notices
 from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
+from vgd_kernel.features.jobs.running.parameters import failure_of
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
 from vgd_kernel.model.errors import VgdError
@@ -215,9 +216,10 @@ class Execution:
     async def _try(self, job: Job, run: JobRun) -> float | None:
         """Make one attempt and store its outcome; return the time of the retry, if any."""
         now = self._clock()
+        run = run.model_copy(update={"failed_step": "", "error_type": ""})  # of the last attempt
         refused = self._may_run(job.owner) or self.refusal(job)
         if refused:
-            await self._ended(run, "failed", error=refused)
+            await self._ended(run, "failed", error=refused, error_type="Run refused")
             return None
         # a retry of a flow resumes where the previous attempt failed
         resumes = run.id if run.folder else run.resumes
@@ -229,7 +231,7 @@ class Execution:
         try:
             run = await asyncio.to_thread(self._launcher.with_due_time, job, run)
         except VgdError as problem:
-            return await self._failed(job, run, str(problem))
+            return await self._failed(job, _with_failure(run, problem), str(problem))
         run = run.model_copy(
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
@@ -254,7 +256,7 @@ class Execution:
             left = await asyncio.to_thread(self._launcher.leftovers, job, run)
             await self._ended(run, "cancelled", error=reason, **left)
         elif (error := task.exception()) is not None:
-            return await self._failed(job, run, reason_of(job, error))
+            return await self._failed(job, _with_failure(run, error), reason_of(job, error))
         else:
             await self._ended(run, "succeeded", **task.result())
         return None
@@ -297,7 +299,7 @@ class Execution:
         run = run.model_copy(update={"interruption": f"{run.interruption} {note}".lstrip()})
         if reason:
             left = await asyncio.to_thread(self._launcher.leftovers, job, run)
-            await self._ended(run, "failed", error=STOPPED, **left)
+            await self._ended(run, "failed", error=STOPPED, error_type="Server stopped", **left)
             return None
         ready = self._clock() + wait_s
         facts = {"state": "queued", "attempt": run.attempt + 1, "error": STOPPED}
@@ -375,6 +377,13 @@ class Execution:
             await wait_for_event(self._closing, WRITE_AGAIN_S)
             if self._closing.is_set():
                 raise ClosingError
+
+
+def _with_failure(run: JobRun, error: BaseException) -> JobRun:
+    failure = failure_of(error)
+    return run.model_copy(
+        update={"failed_step": failure["step"], "error_type": failure["original_type"]}
+    )
 
 
 def _reason_not_to_repeat(job: Job, run: JobRun) -> str:

@@ -35,7 +35,7 @@ from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.features.jobs.running.written import WRITTEN
 from vgd_kernel.features.jobs.timetable import due_text
 from vgd_kernel.features.jobs.validation import JobValidator
-from vgd_kernel.model.errors import FlowError, VgdError
+from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.toolkit.security.recognition import is_secret_name
 from vgd_kernel.toolkit.values.serialize import to_unredacted
@@ -173,9 +173,10 @@ class RunLauncher:
         except TimeoutError:
             if not limit.expired():
                 raise
-            raise FlowError(
+            raise TargetError(
                 f"The run timed out after {job.timeout_s:g} s and was stopped. Make it faster, or "
-                "increase timeout_s."
+                "increase timeout_s.",
+                original_type="Timeout",
             ) from None
         finally:
             self.progress.pop(run.id, None)

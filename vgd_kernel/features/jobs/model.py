@@ -202,22 +202,24 @@ class Notify(_Part):
     """A recipient of notifications about a job's runs.
 
     Attributes:
-        on: ``failure``: no further try is left, and no run failed in the hour before; ``recovery``:
-            a success after a failure or an interruption; ``success``: every success.
+        on: ``failure``: no further try is left, and it does not repeat a failure of the past hour;
+            ``recovery``: a success after a failure or an interruption; ``success``: every success.
         to: ``log``, an address (``https://…`` gets a POST, ``mailto:…`` a mail), an
             Apprise URL (``slack://…``, or ``notify:`` and a service's webhook URL), or
             ``flow:DEPLOYMENT/NODE``, whose node gets a message.
         attach: What a mail carries of the report of a run that succeeded: the page as ``html`` or
             ``pdf``, and the ``tables`` that the run wrote into its folder.
+        include_error: A failure email has the error's text, which may quote code and data.
     """
 
     on: tuple[Occasion, ...] = Field(default=("failure", "recovery"), min_length=1)
     to: str = Field(pattern=r"^(log$|(notify:)?[a-z0-9]+://.|mailto:.+@.|flow:[^/]+/.)")
     attach: tuple[AttachmentKind, ...] = ()
+    include_error: bool = False
 
     @model_serializer(mode="wrap")
     def _without_empty(self, dump: Callable[[Notify], dict[str, Any]]) -> dict[str, Any]:
-        """Write a job that attaches nothing so that the release before can read it."""
+        """Leave out newer fields that are empty, so that the previous release can read the job."""
         return {name: value for name, value in dump(self).items() if value}
 
 
@@ -332,6 +334,8 @@ class JobRun(_Part):
         files: Paths of the other files that it wrote.
         results: Values that it recorded.
         error: Why it failed or was skipped; while it waits, the previous attempt's error.
+        failed_step: The name of the node or the cell with that error, if it is known.
+        error_type: The type of that error, such as ``KeyError`` or ``Timeout``.
         interruption: Which attempts a stopping server interrupted, and what happened next.
         warning: Which steps were reused or repeated, and other doubts about the results.
         progress: The progress of an active run.
@@ -359,6 +363,8 @@ class JobRun(_Part):
     files: tuple[str, ...] = ()
     results: dict[str, Any] = Field(default_factory=dict)
     error: str = ""
+    failed_step: str = ""
+    error_type: str = ""
     interruption: str = ""
     warning: str = ""
     progress: Progress | None = None
@@ -368,7 +374,8 @@ class JobRun(_Part):
     def _without_empty(self, dump: Callable[[JobRun], dict[str, Any]]) -> dict[str, Any]:
         """Leave out newer fields that are empty, so that the previous release can read the run."""
         fields = dump(self)
-        for name in ("undelivered", "retry_of", "interruption", "warning"):
+        newer = ("undelivered", "retry_of", "interruption", "warning", "failed_step", "error_type")
+        for name in newer:
             if not getattr(self, name):
                 fields.pop(name, None)
         return fields
@@ -387,6 +394,7 @@ class Notice(_Part):
         to: As in `Notify`.
         on: The occasion.
         attach: As in `Notify`.
+        include_error: As in `Notify`.
     """
 
     to: str
@@ -395,6 +403,7 @@ class Notice(_Part):
     run: JobRun
     owner: str = ""
     attach: tuple[AttachmentKind, ...] = ()
+    include_error: bool = False
 
 
 def trigger_text(trigger: Mapping[str, Any]) -> str:

@@ -9,6 +9,7 @@ import hashlib
 import logging
 import sqlite3
 from collections.abc import Iterable, Sequence
+from datetime import datetime
 from functools import partial
 from pathlib import Path
 from textwrap import shorten
@@ -25,6 +26,7 @@ from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.runs import NoticeTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.security.redaction import redact
 
 logger = logging.getLogger(__name__)
 
@@ -135,10 +137,11 @@ def as_json(notice: Notice, settings: ScheduleSettings | None = None) -> dict[st
 
 
 QUIET_S = 3600.0
-"""Consecutive failures notify once, unless they are further apart than this: a job that runs every
-minute sends one email in a night, and a daily job one each day."""
+"""A repeated failure notifies once, unless the runs are further apart than this: a job that runs
+every minute sends one email in a night, and a daily job one each day."""
 
 MAX_RESULTS = 20
+MAX_ERROR_CHARACTERS = 4000
 
 _VERBS = {"failure": "failed", "recovery": "recovered", "success": "succeeded"}
 
@@ -159,9 +162,16 @@ def occasion(run: JobRun, before: JobRun | None) -> Occasion | None:
         and not run.interruption
         and before is not None
         and (run.finished or 0) - (before.finished or 0) < QUIET_S
+        and _signature(run) == _signature(before)
     ):
         return None
     return "failure"
+
+
+def _signature(run: JobRun) -> list[str]:
+    """Return what identifies a failure. Words with digits, such as times and IDs, vary by run."""
+    words = [word for word in run.error.split() if not any(map(str.isdigit, word))]
+    return [run.failed_step, run.error_type, *words]
 
 
 def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
@@ -169,7 +179,15 @@ def notices(job: Job, run: JobRun, before: JobRun | None) -> Iterable[Notice]:
     succeeded: Occasion | None = "success" if run.state == "succeeded" else None
     occasions = [occasion(run, before), succeeded]
     return [
-        Notice(to=each.to, on=on, name=job.name, run=run, owner=job.owner, attach=each.attach)
+        Notice(
+            to=each.to,
+            on=on,
+            name=job.name,
+            run=run,
+            owner=job.owner,
+            attach=each.attach,
+            include_error=each.include_error,
+        )
         for each in job.notify
         for on in [one for one in occasions if one is not None and one in each.on][:1]
     ]
@@ -189,17 +207,20 @@ def link(notice: Notice, settings: ScheduleSettings) -> str:
 def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
     """Return the text of a notification.
 
-    An email leaves out the error, which may quote code: its recipients are a report's readers.
+    An email has the error's text only on request, because that may quote code and data, and its
+    recipients may be a report's readers.
     """
     settings = settings or ScheduleSettings()
     run = notice.run
     lines = [
         f"{subject(notice, settings)}.",
         "",
-        f"Due: {utc_text(run.due_s)}",
+        f"Due: {_due_text(run)}",
         f"Run: {run.id}, attempt {run.attempt}",
     ]
     facts = {
+        "Failed step": shorten(_masked(run.failed_step), 200),
+        "Error type": shorten(_masked(run.error_type), 100),
         "Owner": notice.owner,
         "Space": settings.space_name,
         "Hub" if settings.space_name else "Server": settings.public_url,
@@ -214,6 +235,22 @@ def text(notice: Notice, settings: ScheduleSettings | None = None) -> str:
         lines += ["", *(f"{name}: {shorten(result_text(value), 200)}" for name, value in results)]
     if run.error and not notice.to.startswith("mailto:"):
         lines += ["", run.error]
+    elif run.error and notice.include_error:
+        lines += ["", _masked(run.error)[:MAX_ERROR_CHARACTERS]]
     elif notice.on == "failure" and run.error:
         lines += ["", f"The job's owner can see the cause with: vgd job logs {run.job} {run.id}"]
     return "\n".join(lines)
+
+
+def _due_text(run: JobRun) -> str:
+    """Return the due time in the job's zone; runs of earlier releases have only UTC."""
+    if not run.due_time:
+        return utc_text(run.due_s)
+    return f"{datetime.fromisoformat(run.due_time):%Y-%m-%d %H:%M:%S %Z}"
+
+
+def _masked(text: str) -> str:
+    """Return a text as a viewer of the job would see it in the log."""
+    from vgd_kernel.toolkit.security.hidden_values import masked_value  # slow to import
+
+    return str(masked_value("error", redact(text)))

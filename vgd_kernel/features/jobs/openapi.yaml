@@ -607,6 +607,7 @@ components:
             properties:
               "on": {type: array, minItems: 1, items: {enum: [failure, recovery, success]}}
               attach: {type: array, items: {enum: [html, pdf, tables]}, description: The parts of the report to attach to an email.}
+              include_error: {type: boolean, description: "Whether a failure email has the error message, with secrets masked."}
               to: {type: string, description: "log, https://…, mailto:…, an Apprise URL (slack://…), flow:DEPLOYMENT/NODE"}
         keep:
           type: object
@@ -749,6 +750,8 @@ components:
         error: {type: string}
         warning: {type: string, description: Doubts about the results such as reused or repeated steps. Omitted if none.}
         interruption: {type: string, description: "Which attempts a stopping server interrupted, and what happened next. Omitted if there are none."}
+        failed_step: {type: string, description: "The node or cell that failed, if it is known."}
+        error_type: {type: string, description: "The type of the error, such as KeyError or Timeout."}
         undelivered: {type: object, additionalProperties: {type: string}, description: "The reason for each failed notification, keyed by its `to`. Omitted if there are none."}
         progress:
           type: [object, "null"]

@@ -153,6 +153,7 @@ class JobValidator:
                 raise FieldError(("trigger.topic", text))
         for index, notify in enumerate(job.notify):
             _check_attachments(notify, f"notify.{index}.attach")
+            _check_error_text(notify, f"notify.{index}.include_error")
             _check_apprise_url(notify.to, f"notify.{index}.to")
         values = self.values(job, job.parameters)
         if isinstance(job.trigger, EventTrigger) and job.trigger.parameter:
@@ -414,6 +415,15 @@ def _check_apprise_url(to: str, field: str) -> None:
             Destination(to)
         except FlowError as error:
             raise FieldError((field, str(error))) from None
+
+
+def _check_error_text(notify: Notify, field: str) -> None:
+    """Refuse ``include_error`` where it has no effect."""
+    if notify.include_error and not notify.to.startswith("mailto:"):
+        text = "Only an email leaves out the error message. Turn this option off."
+        raise FieldError((field, text))
+    if notify.include_error and "failure" not in notify.on:
+        raise FieldError((field, "Only a failed run has an error message. Also notify on failure."))
 
 
 def _check_attachments(notify: Notify, field: str) -> None:

@@ -59,7 +59,9 @@ def error_of(failure: Mapping[str, Any]) -> FlowError:
     """Return the error that a worker has described."""
     if failure.get("kind") in get_args(Violation):
         return SandboxError(str(failure["error"]), failure["kind"])
-    return CodeError(str(failure["error"]), str(failure.get("stack", "")))
+    error = CodeError(str(failure["error"]), str(failure.get("stack", "")))
+    error.original_type = str(failure.get("type", ""))
+    return error
 
 
 class Supervisor:

@@ -38,7 +38,7 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import add_result, read_results, unmasked
 from vgd_kernel.model import FlowDocument, installed
 from vgd_kernel.model.catalog.community import EndsWhenIdle
-from vgd_kernel.model.errors import group_by_package
+from vgd_kernel.model.errors import error_type, group_by_package
 from vgd_kernel.services.heavy.pool import make_sleep_interruptible
 from vgd_kernel.services.interrupts import STOP_GRACE_S, interrupt_all
 from vgd_kernel.services.run_record import HISTORY
@@ -57,6 +57,14 @@ _LABELED_CHARS = 2_000
 
 _STEP_WARNINGS = 3
 """The number of warnings of a table step that a run's status shows."""
+
+_FAILURE_TYPES = {
+    "skipped": "Invalid node",
+    "not-started": "Node did not start",
+    "waiting": "Missing input",
+    "empty": "No node ran",
+}
+"""The error types of the failures that are not exceptions."""
 
 WARM_UP_FLOW = (
     {"id": "tab", "type": "tab"},
@@ -108,7 +116,12 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
 
         services[PythonEnvironments] = fixed_environment(Path(task["bundle"]))
     options = RunOptions(
-        name=file.name, observer=watcher, folder=directory, services=services, limits_batches=False
+        name=file.name,
+        observer=watcher,
+        folder=directory,
+        services=services,
+        limits_batches=False,
+        prepare=lambda run: run.observe_errors(watcher.note_error),
     )
     if ends_when_idle:  # the job's own timeout ends a step that hangs
         options = replace(options, node_time_limit_s=None)
@@ -129,7 +142,13 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         leave_tasks(runner)
         watcher.record_last_values()
     if verdict.failures:
-        raise TargetError(f"{file.name}: {verdict.reason}")
+        first = verdict.failures[0]
+        raise TargetError(
+            f"{file.name}: {verdict.reason}",
+            step=watcher.names.get(first.node, first.name),
+            original_type=_FAILURE_TYPES.get(first.kind)
+            or watcher.error_types.get(first.node, "Error"),
+        )
     return read_results(folder) | unmasked
 
 
@@ -152,6 +171,7 @@ class _Watcher:
     def __init__(self, folder: Path) -> None:
         self.text = ""
         self.names: dict[str, str] = {}
+        self.error_types: dict[str, str] = {}
         self.steps: set[str] = set()
         self.table_steps: set[str] = set()
         self._warnings: Counter[str] = Counter()
@@ -181,6 +201,13 @@ class _Watcher:
                 add_warning(self._folder, redact(text))
             case StatusChanged(node=node, text=text) if text:
                 self.text = f"{self.names.get(node, node)}: {text}"
+
+    def note_error(
+        self, failed: str, author: str, error: str | BaseException, msg: object, is_caught: bool
+    ) -> None:
+        """Record the type of each node's first uncaught error, which the verdict reports."""
+        if not is_caught:
+            self.error_types.setdefault(author, error_type(error))
 
     def record_last_values(self) -> None:
         """Record the debug values and the warnings that were held back."""

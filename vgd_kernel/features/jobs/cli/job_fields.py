@@ -141,6 +141,10 @@ def add_fields(parser: argparse.ArgumentParser) -> None:
         ),
     )  # fmt: skip
     parser.add_argument(
+        "--include-error", action="store_true",
+        help="add the error message to failure emails, with secrets masked",
+    )  # fmt: skip
+    parser.add_argument(
         "--keep", type=int, default=200, metavar="N",
         help="number of runs to keep, with their executed copies (default: 200)",
     )  # fmt: skip
@@ -209,16 +213,19 @@ def send_parameters(
 
 
 def _notify(arguments: argparse.Namespace) -> list[dict[str, Any]]:
-    """Return the job's notifications; only emails get the attachments."""
+    """Return the job's notifications; only emails get the attachments and the error option."""
     mails = [recipient for recipient in arguments.notify if recipient.startswith("mailto:")]
     if (arguments.attach and not mails) or (arguments.notify_on and not arguments.notify):
         raise FlowError(
             "--attach and --notify-on require a recipient. Add --notify mailto:ADDRESS."
         )
+    if arguments.include_error and not mails:
+        raise FlowError("--include-error applies only to emails. Add --notify mailto:ADDRESS.")
     on = arguments.notify_on or (["failure", "success"] if arguments.attach else None)
-    attach = {"attach": arguments.attach} if arguments.attach else {}
+    options = {"attach": arguments.attach, "include_error": arguments.include_error}
+    of_mail = {name: value for name, value in options.items() if value}
     return [
-        {"to": recipient, **({"on": on} if on else {}), **(attach if recipient in mails else {})}
+        {"to": recipient, **({"on": on} if on else {}), **(of_mail if recipient in mails else {})}
         for recipient in arguments.notify
     ]
 

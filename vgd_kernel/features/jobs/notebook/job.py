@@ -82,6 +82,7 @@ def schedule(
         fields: Other job settings, such as ``retries=3``, ``timeout_s=600``,
             ``on_interrupt="fail"`` for a job that is unsafe to repeat after a server restart, or
             ``notify=[{"to": "mailto:…", "on": ["success"], "attach": ["pdf", "tables"]}]``.
+            With ``"include_error": True``, a failure email has the error message.
 
     Raises:
         ServerError: The file does not exist, the cron expression or a parameter is invalid (status

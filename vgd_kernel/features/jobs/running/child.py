@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any, NoReturn
 
 from vgd_kernel.features.jobs.running import written
+from vgd_kernel.features.jobs.running.parameters import failure_of
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.interrupts import STOP_GRACE_S
 from vgd_kernel.services.redacted_output import print_no_secrets
@@ -72,7 +73,7 @@ class ParentChannel:
         self._write({"done": done, "of": of, "text": redact(text)})
 
     def end(self, answer: dict[str, Any]) -> None:
-        """Report the outcome: ``{"results": …}`` or ``{"error": TEXT}``."""
+        """Report the outcome: ``{"results": …}`` or ``{"error": TEXT, "failure": …}``."""
         self._write(answer)
 
     def _write(self, line: dict[str, Any]) -> None:
@@ -100,7 +101,7 @@ def serve(carry_out: Callable[[dict[str, Any], ParentChannel], dict[str, Any]]) 
         answer: dict[str, Any] = {"results": carry_out(task, reports)}
         answer["secrets"] = to_unredacted(answer["results"])[1]
     except VgdError as error:
-        answer = {"error": redact(str(error))}
+        answer = {"error": redact(str(error)), "failure": failure_of(error)}
         if isinstance(error, SandboxError):
             answer["violation"] = error.kind
     finally:

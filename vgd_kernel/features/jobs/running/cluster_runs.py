@@ -35,6 +35,7 @@ from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE
 from vgd_kernel.services.cluster.card import ENVIRONMENTS, WorkerCard, describe_labels
 from vgd_kernel.services.heavy.cluster_tasks import ClusterTasks
 from vgd_kernel.services.interrupts import STOP_GRACE_S
+from vgd_kernel.services.run_record import read_record
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 logger = logging.getLogger(__name__)
@@ -111,7 +112,8 @@ class ClusterRuns:
             await self._tasks.release()
         await asyncio.to_thread(_unpack, Path(order.folder), delivery.files)
         if delivery.error:
-            raise TargetError(delivery.error)
+            record = await asyncio.to_thread(read_record, Path(order.folder))
+            raise TargetError(delivery.error, **record.get("failure", {}))
         if not hasattr(delivery, "is_current"):  # it may have joined after the choice
             await asyncio.to_thread(refuse_unsupported, order)
             await asyncio.to_thread(check_finished, order)

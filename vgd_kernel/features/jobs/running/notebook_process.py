@@ -80,13 +80,18 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
             f"{notebook.name}, cell {at.number}{_line(error)}: {error.ename}: "
             f"{_NO_PYTHON.sub('', error.evalue).removesuffix('.')}. See the log or the "
             f"executed copy {Path(task['output']).name} for the full traceback."
-            + (_IN_SANDBOX if "sandbox" in task and _REFUSAL.search(str(error)) else "")
+            + (_IN_SANDBOX if "sandbox" in task and _REFUSAL.search(str(error)) else ""),
+            step=f"{notebook.name}, cell {at.number}",
+            original_type=error.ename,
         ) from None
     except NoSuchKernel as error:
         raise TargetError(missing_kernel(notebook, error.name, kernel)) from None
     except KernelEndedError as error:
         line = _at_line(error.line, error.source) if error.line else ""
-        raise TargetError(f"{notebook.name}, cell {at.number}{line}: {error}") from None
+        step = f"{notebook.name}, cell {at.number}"
+        raise TargetError(
+            f"{step}{line}: {error}", step=step, original_type="Kernel exit"
+        ) from None
     except DeadKernelError:
         raise TargetError(
             f"{notebook.name}: the kernel died after the last cell. See the run's log."

@@ -46,6 +46,7 @@ from vgd_kernel.features.jobs.running.parameters import (
     NotebookError,
     TargetError,
     due_value,
+    failure_of,
     in_types,
     type_warnings,
 )
@@ -273,7 +274,7 @@ def _with_copy(error: TargetError, notebook: Path, folder: Path) -> TargetError:
         return error
     path = relative_path(copy, notebook.parent)
     text = str(error).replace(f"executed copy {copy.name}", f"executed copy {path}")
-    return NotebookError(text, output=copy)
+    return NotebookError(text, output=copy, **failure_of(error))
 
 
 def _check(

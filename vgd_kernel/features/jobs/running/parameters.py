@@ -12,8 +12,9 @@ from keyword import iskeyword
 from pathlib import Path
 from typing import Any
 
-from vgd_kernel.model.errors import FlowError
+from vgd_kernel.model.errors import FlowError, error_type
 from vgd_kernel.toolkit.python.syntax import parse_python
+from vgd_kernel.toolkit.security.redaction import redact
 
 TYPES: dict[str, type] = {
     "bool": bool, "int": int, "float": float, "str": str, "list": list, "dict": dict,
@@ -41,7 +42,22 @@ _CONSTRUCTORS = {
 
 
 class TargetError(FlowError):
-    """A notebook or a flow that cannot be read or run."""
+    """A notebook or a flow that cannot be read or run.
+
+    Attributes:
+        step: The name of the node or the cell that failed, if that is known.
+    """
+
+    def __init__(self, text: str, *, step: str = "", original_type: str = "") -> None:
+        super().__init__(text)
+        self.step = step
+        self.original_type = original_type
+
+
+def failure_of(error: BaseException) -> dict[str, str]:
+    """Return the keyword arguments with which a `TargetError` stands for an error elsewhere."""
+    step = error.step if isinstance(error, TargetError) else ""
+    return {"step": redact(step), "original_type": error_type(error)}
 
 
 class NotebookError(TargetError):
@@ -51,8 +67,8 @@ class NotebookError(TargetError):
         output: Its executed copy.
     """
 
-    def __init__(self, text: str, *, output: Path) -> None:
-        super().__init__(text)
+    def __init__(self, text: str, *, output: Path, **failure: str) -> None:
+        super().__init__(text, **failure)
         self.output = output
 
 

@@ -205,18 +205,19 @@ async def carry_out(
     finally:
         await despite_cancellation(_stop(process, log))
     if answer is None and active.reason:
-        raise TargetError(active.reason)
+        raise TargetError(active.reason, original_type="Process killed")
     if answer is None:
         tail = await asyncio.to_thread(last_line, folder)
         raise TargetError(
             f"The run of {target.name} ended unexpectedly with exit code {process.returncode}. "
             f"Last output: {tail or 'nothing'!r}. Code -9 usually means that the machine ran out "
-            f"of memory. See the run's {LOG}."
+            f"of memory. See the run's {LOG}.",
+            original_type="Process crash",
         )
     if "violation" in answer and "sandbox" in task:
         raise SandboxError(answer["error"], answer["violation"])
     if "error" in answer:
-        raise TargetError(str(answer["error"]))
+        raise TargetError(str(answer["error"]), **answer.get("failure", {}))
     for secret in answer.get("secrets", ()):
         conceal(secret)
     results: dict[str, Any] = answer["results"]

@@ -34,7 +34,7 @@ from vgd_kernel.features.jobs.running.folder import (
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Order
-from vgd_kernel.features.jobs.running.parameters import TargetError
+from vgd_kernel.features.jobs.running.parameters import TargetError, failure_of
 from vgd_kernel.features.jobs.running.process import ActiveRun, RunProcessPool, carry_out
 from vgd_kernel.features.jobs.running.results import RESULTS, masked_names
 from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
@@ -157,6 +157,7 @@ class Runner:
             outcome, error = Outcome(prepared.output, masked, others, unmasked), ""
         except VgdError as failure:
             error = str(failure)
+            prepared.record["failure"] = failure_of(failure)  # a worker's server reads it there
             raise
         finally:
             active.ended_s = time.monotonic()

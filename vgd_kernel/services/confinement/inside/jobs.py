@@ -27,7 +27,7 @@ from typing import Any
 
 from vgd_kernel.engine.reporting.errors import error_text
 from vgd_kernel.engine.reporting.event_dispatch import STACK_FRAMES
-from vgd_kernel.model.errors import FlowError, MessageError
+from vgd_kernel.model.errors import FlowError, MessageError, error_type
 from vgd_kernel.services.confinement.busy_poll import BusyPoller
 from vgd_kernel.services.confinement.frames import (
     DONE,
@@ -73,8 +73,8 @@ _RULES: dict[Violation, str] = {
 
 
 def texts_of(error: BaseException) -> dict[str, Any]:
-    """Return an exception's message and traceback, as ``error`` and ``stack``."""
-    failure = {"error": error_text(error)[:MAX_CHARACTERS], "stack": ""}
+    """Return an exception's message, traceback and class, as ``error``, ``stack`` and ``type``."""
+    failure = {"error": error_text(error)[:MAX_CHARACTERS], "stack": "", "type": error_type(error)}
     if not isinstance(error, FlowError):
         lines = traceback.format_exception(error, limit=-STACK_FRAMES)
         failure["stack"] = "".join(lines)[-MAX_CHARACTERS:]

@@ -1,4 +1,4 @@
-/** The job form's notification fields: recipients, events and email attachments. */
+/** The job form's notification fields: recipients, events and the contents of emails. */
 
 import type { JSX } from 'react';
 import { Icon } from '../../../../canvas/icons.js';
@@ -24,6 +24,10 @@ const ENCLOSURES = [
 
 function canAttach(to: Json | undefined, on: Json | undefined): boolean {
   return textOf(to).startsWith('mailto:') && JSON.stringify(on) !== '["failure"]';
+}
+
+function isFailureEmail(to: Json | undefined, on: Json | undefined): boolean {
+  return textOf(to).startsWith('mailto:') && (!Array.isArray(on) || on.includes('failure'));
 }
 
 export function NotifyFields(): JSX.Element {
@@ -57,7 +61,10 @@ function Row({ index }: { readonly index: number }): JSX.Element {
   // checked attachments stay visible, so that they can be unchecked
   const offersAttachments =
     attached.length > 0 || canAttach(fieldAt(plan, `${path}.to`), fieldAt(plan, `${path}.on`));
-  const finding = findings.get(`${path}.attach`);
+  const includesError = fieldAt(plan, `${path}.include_error`) === true;
+  const offersError =
+    includesError || isFailureEmail(fieldAt(plan, `${path}.to`), fieldAt(plan, `${path}.on`));
+  const finding = findings.get(`${path}.attach`) ?? findings.get(`${path}.include_error`);
   return (
     <fieldset aria-label={`Notification ${index + 1}`}>
       <button
@@ -84,6 +91,16 @@ function Row({ index }: { readonly index: number }): JSX.Element {
           set(`${path}.on`, JSON.parse(on) as Json);
         }}
       />
+      {offersError ? (
+        <CheckRow
+          title="Include the error message"
+          testId={`job-${path}.include_error`}
+          checked={includesError}
+          onChange={isOn => {
+            set(`${path}.include_error`, isOn);
+          }}
+        />
+      ) : null}
       {offersAttachments
         ? ENCLOSURES.map(([kind, title]) => (
             <CheckRow
