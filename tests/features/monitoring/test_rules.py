@@ -96,6 +96,8 @@ def test_promtool_fires_and_resolves_the_built_in_alerts_at_the_same_moments(tmp
         ("vgd_device_up", {"device": "d"}, during(0, 1)),
         ("vgd_device_reconnecting", {"device": "d"}, during(1, None, last=30)),
         ("vgd_device_clones", {"device": "d"}, during(1, None)),
+        ("vgd_job_overdue_seconds", {"job_id": "j", "job_name": "daily"}, during(4000, 0)),
+        ("vgd_job_success_overdue_seconds", {"job_id": "j", "job_name": "daily"}, during(8000, 0)),
         ("vgd_worker_up", worker, during(0, 1)),
         ("vgd_worker_cpu_seconds_total", worker, summed(during(12.5, 1))),
         ("vgd_worker_cpu_limit_cores", worker, during(1, 1)),

@@ -17,6 +17,7 @@ _ROWS = {
     "node": "Nodes",
     "copy": "Copies",
     "worker": "Workers",
+    "job": "Jobs",
     "model": "Model services",
 }
 _UNITS = {"seconds": "s", "bytes": "bytes"}

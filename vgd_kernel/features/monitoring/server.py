@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import asyncio
 import math
+import time
 from typing import Any
 
 from vgd_kernel.app import Hooks, Platform
 from vgd_kernel.features.deployments.service import Deployments
 from vgd_kernel.features.jobs.delivery import NotificationSender
+from vgd_kernel.features.jobs.samples import job_samples
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.monitoring.alerts import Alerts, AlertTable
 from vgd_kernel.features.monitoring.collector import ClusterSamples, Collector
@@ -23,6 +25,7 @@ def setup(platform: Platform) -> Hooks:
     settings, deployments = platform.settings, platform[Deployments]
     collector = Collector(settings.telemetry.metrics_interval_s)
     collector.add_source(cluster := ClusterSamples(deployments, collector.leftovers))
+    collector.add_source(lambda: asyncio.to_thread(job_samples, platform.store, time.time()))
     sender = NotificationSender(settings[ScheduleSettings], deployments.send)
     alerts = Alerts(platform.store[AlertTable], settings.telemetry, platform.root, sender)
     collector.subscribe(alerts.observe)

@@ -4,6 +4,7 @@ import json
 import sqlite3
 from collections.abc import Callable, Iterable
 from itertools import takewhile
+from typing import NamedTuple
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
 from vgd_kernel.system.sqlite import Database
@@ -74,6 +75,20 @@ def insert_run(connection: sqlite3.Connection, run: JobRun) -> bool:
         (*row, run.job),
     )
     return added.rowcount == 1
+
+
+class RunTimes(NamedTuple):
+    """The state and times of a run, for metrics. A time is 0 until it is known."""
+
+    job: str
+    state: str
+    ready_s: float
+    started_s: float
+    finished_s: float
+
+    @property
+    def duration_s(self) -> float:
+        return self.finished_s - self.started_s if self.started_s else 0.0
 
 
 class RunTable:
@@ -162,6 +177,29 @@ class RunTable:
             job,
         )
         return runs[0] if runs else None
+
+    def newest_times(self, *states: str) -> dict[str, RunTimes]:
+        """Return each job's newest run in one of some states; by default, in any state."""
+        condition = f"AND r.state IN ({', '.join('?' for _ in states)})" if states else ""
+        newest = (
+            "WHERE rowid IN (SELECT (SELECT r.rowid FROM scheduled_run r WHERE r.job = j.id "  # noqa: S608 - only placeholders
+            f"{condition} ORDER BY r.scheduled DESC, r.rowid DESC LIMIT 1) FROM scheduled_job j)"
+        )
+        return {run.job: run for run in self._times(newest, *states)}
+
+    def pending_times(self) -> list[RunTimes]:
+        """Return the active runs, and the queued ones that are not part of a backfill."""
+        return self._times(
+            f"WHERE state IN ('queued', 'running') AND (state = 'running' OR {_BACKFILL} = '')"
+        )
+
+    def _times(self, rest: str, *parameters: str) -> list[RunTimes]:
+        rows = self._database.read(
+            "SELECT job, state, ready, ifnull(json_extract(body, '$.started'), 0), "  # noqa: S608 - constant texts
+            f"ifnull(json_extract(body, '$.finished'), 0) FROM scheduled_run {rest}",
+            parameters,
+        )
+        return [RunTimes(*row) for row in rows]
 
     def unfinished(self) -> list[tuple[JobRun, float]]:
         """Return the runs that have not ended, each with the moment from which it may start."""

@@ -114,6 +114,29 @@ groups:
             No other alert can see this flow now. Its worker is blocked by a node, or is older than
             the server: compare the versions in `vgd ps --workers`, and read the worker's log.
 
+  # `for` gives a restarted server the time to catch up on missed runs.
+  - name: visualgriddev-jobs
+    rules:
+      - alert: VgdJobOverdue
+        expr: vgd_job_overdue_seconds > 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A run of job {{ $labels.job_name }} is {{ $value | humanizeDuration }} overdue."
+          runbook: >-
+            `vgd job runs {{ $labels.job_id }}` shows whether it is queued or running. If it hangs,
+            cancel it and give the job a timeout. If it is queued, check the runs ahead of it.
+
+      - alert: VgdJobNotSucceeding
+        expr: vgd_job_success_overdue_seconds > 7200
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Job {{ $labels.job_name }} has not succeeded on its schedule."
+          runbook: >-
+            `vgd job runs {{ $labels.job_id }}` shows whether its runs fail or are skipped. If the job
+            is paused, resume it. If it should stay paused, remove its schedule or silence this alert.
+
   - name: visualgriddev-workers
     rules:
       - alert: VgdWorkerSilent
