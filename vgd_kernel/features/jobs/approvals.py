@@ -381,12 +381,14 @@ def used_files(target: Path, text: str, root: Path) -> set[Path]:
         if not file.parent.is_dir():
             continue
         named = {file.parent / name for name in local_code(file, [listing(file, content)])}
+        steps: set[Path] = set()
         if file.suffix == ".json":
             for step in _steps(content):
-                named |= {Path(os.path.normpath(folder / step)) for folder in (file.parent, root)}
-        for other in named - files:
+                steps |= {Path(os.path.normpath(folder / step)) for folder in (file.parent, root)}
+        for other in (named | steps) - files:
             files.add(other)
-            if other.suffix in (".json", ".ipynb"):  # `local_code` follows modules itself
+            # `local_code` follows modules itself, but a step may be a Jupytext script
+            if other in steps or other.suffix in (".json", ".ipynb"):
                 pending.append((other, text_of(other)))
     return {file for file in files - {target} if os.path.isfile(file)}  # noqa: PTH113
 

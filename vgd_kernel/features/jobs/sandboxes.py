@@ -7,6 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.jobs.running.flow_parameters import read_flow
 from vgd_kernel.features.jobs.running.folder import NO_SECRETS_IN_SANDBOX
+from vgd_kernel.features.jobs.running.notebook_parameters import NOTEBOOK_SUFFIXES
 from vgd_kernel.features.jobs.running.targets import FLOW
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.model.errors import FlowError, VgdError
@@ -51,7 +52,9 @@ class JobSandboxes:
             texts = [each["message"] for each in reach["refused"] if each["certain"]]
             if reach["sandbox"]["enabled"] and "notebook" not in reach["sandbox"]["nodes"]:
                 files = (self._root / subject.folder / path for path in reach["read"])
-                notebooks = (file for file in files if file.suffix == ".ipynb" and file.is_file())
+                notebooks = (
+                    file for file in files if file.suffix in NOTEBOOK_SUFFIXES and file.is_file()
+                )
                 if any(b".secret(" in file.read_bytes() for file in notebooks):
                     texts.append(NO_SECRETS_IN_SANDBOX)
         grant = f"grant {shlex.quote(name or 'NAME')} --job"

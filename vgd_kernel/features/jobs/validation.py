@@ -351,8 +351,8 @@ class JobValidator:
         """
         try:
             path = self.path(target)
-            known = read_parameters(path)
             kind = kind_of(path)
+            known = read_parameters(path)
         except TargetError as error:
             raise FieldError(("target", str(error))) from None
         parameters = None

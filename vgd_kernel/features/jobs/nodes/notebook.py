@@ -46,7 +46,8 @@ class Notebook(Node):
     not taken. Independent triggers, such as two webhooks, start a notebook separately.
 
     Each notebook runs on the kernel that it was saved with, so steps can use different conda or
-    virtual environments. That kernel must be installed where the flow runs.
+    virtual environments. That kernel must be installed where the flow runs. If Jupytext is
+    installed, the notebook can be a `.py` file.
 
     **Input**: the parameters (the notebook's cell tagged `parameters`) come from the form,
     otherwise by name from `payload`, otherwise from the results of earlier notebooks.
@@ -101,7 +102,7 @@ class Notebook(Node):
     knows_senders: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
 
-    notebook: Text = text_field("", title="Notebook", description="Path to the .ipynb file.")
+    notebook: Text = text_field("", title="Notebook", description="An .ipynb or Jupytext .py file.")
     parameters: Values = Field(default=[], title="Parameters")
     inputs: list[str] = Field(
         default=[], title="Input files",

@@ -25,6 +25,7 @@ from vgd_kernel.features.jobs.run_history.graph import Graph, storable
 from vgd_kernel.features.jobs.run_history.stored import StoredRun, is_whole, why_not_whole
 from vgd_kernel.features.jobs.running.cache import CachedRun, NotebookCache, reuse_warning
 from vgd_kernel.features.jobs.running.folder import repeat_warning
+from vgd_kernel.features.jobs.running.notebook_parameters import executed_name
 from vgd_kernel.model.catalog.type_names import builtin_type
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.flow import FlowDocument
@@ -469,8 +470,10 @@ class Retry:
         notebooks = {
             id: path for id in self._new.nodes if (path := self._new.notebook(id, self._folder))
         }
-        reused = {path.name for id, path in notebooks.items() if id not in self.plan.nodes}
-        names = {path.name for path in notebooks.values()} - reused
+        reused = {
+            executed_name(path) for id, path in notebooks.items() if id not in self.plan.nodes
+        }
+        names = {executed_name(path) for path in notebooks.values()} - reused
         copies = () if self.plan.is_partial else run_folder.glob("*/*.ipynb")
         return [
             copy.parent

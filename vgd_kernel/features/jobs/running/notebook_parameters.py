@@ -15,6 +15,12 @@ from vgd_kernel.toolkit.python.syntax import parse_python
 TAG = "parameters"
 """Tag of the cell that papermill takes for the parameters."""
 
+JUPYTEXT_SUFFIX = ".py"
+NOTEBOOK_SUFFIXES = (".ipynb", JUPYTEXT_SUFFIX)
+"""The files that a notebook step runs."""
+
+_PYTHON_KERNEL = {"name": "python3", "display_name": "Python 3", "language": "python"}
+
 _TYPE_COMMENT = re.compile(r"type:\s*(\S+)\s*")
 """A type comment as papermill reads it: ``n = None  # type: int  how many``."""
 
@@ -37,6 +43,8 @@ def read_notebook(path: Path) -> dict[str, Any]:
         TargetError: No such file, or not a notebook.
     """
     try:
+        if path.suffix == JUPYTEXT_SUFFIX:
+            return _from_jupytext(path.read_text(encoding="utf-8-sig"), path.name)
         data: dict[str, Any] = json.loads(path.read_text(encoding="utf-8"))
         data["cells"] = list(data["cells"])
         data.setdefault("metadata", {}).get("kernelspec")
@@ -50,6 +58,28 @@ def read_notebook(path: Path) -> dict[str, Any]:
             f"{path} is not a valid notebook (nbformat 4). Open and save it in JupyterLab."
         ) from None
     return data
+
+
+def _from_jupytext(text: str, name: str) -> dict[str, Any]:
+    try:
+        import jupytext
+    except ImportError:
+        raise TargetError(
+            f"Running {name} as a notebook requires Jupytext. Install it with `pip install "
+            "jupytext`, or choose an .ipynb file."
+        ) from None
+    try:
+        notebook: dict[str, Any] = jupytext.reads(text, fmt="py")
+    except Exception as error:  # noqa: BLE001 - boundary: Jupytext, YAML and nbformat share no base
+        raise TargetError(f"{name} is not a valid Jupytext notebook: {error}") from None
+    notebook["metadata"].setdefault("kernelspec", dict(_PYTHON_KERNEL))  # the header is optional
+    notebook["metadata"].pop("jupytext", None)  # the executed copy is not paired with a script
+    return notebook
+
+
+def executed_name(notebook: Path) -> str:
+    """Return the file name of a notebook's executed copy."""
+    return f"{notebook.stem}.ipynb"
 
 
 def code_of(notebook: Mapping[str, Any]) -> list[str]:

@@ -6,6 +6,7 @@ To start quickly, it skips the imports of papermill that no run needs.
 from __future__ import annotations
 
 import gc
+import json
 import re
 import sys
 from collections.abc import Mapping, Sequence
@@ -17,6 +18,7 @@ from vgd_kernel.features.jobs.running.folder import KERNEL_START_VARIABLE
 from vgd_kernel.features.jobs.running.kernel_exit import KernelEndedError
 from vgd_kernel.features.jobs.running.kernels import missing_kernel
 from vgd_kernel.features.jobs.running.notebook_parameters import (
+    JUPYTEXT_SUFFIX,
     notebook_parameters,
     read_notebook,
 )
@@ -134,6 +136,9 @@ def _execute(notebook: Path, task: Mapping[str, Any], at: _Cells) -> Any:
     from vgd_kernel.features.jobs.running.notebook_client import JobEngine, kernel_options
 
     kernel, output = task.get("kernel") or None, task["output"]
+    if notebook.suffix == JUPYTEXT_SUFFIX:  # papermill reads only JSON
+        Path(output).write_text(json.dumps(read_notebook(notebook)), encoding="utf-8", newline="\n")
+        notebook = Path(output)
     # papermill fills names of files in as it does texts: braces would be names of parameters
     source, copy = (str(path).replace("{", "{{").replace("}", "}}") for path in (notebook, output))
     language = _language(notebook, kernel)

@@ -36,6 +36,7 @@ from vgd_kernel.features.jobs.running.folder import (
     step_folder,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import (
+    executed_name,
     notebook_parameters,
     read_notebook,
     untagged,
@@ -269,7 +270,7 @@ def _reusable(
 
 def _with_copy(error: TargetError, notebook: Path, folder: Path) -> TargetError:
     """Return the error of a run with the path of its executed copy, if it has left one."""
-    copy = folder / notebook.name
+    copy = folder / executed_name(notebook)
     if not copy.is_file():
         return error
     path = relative_path(copy, notebook.parent)

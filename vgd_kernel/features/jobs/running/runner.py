@@ -33,11 +33,12 @@ from vgd_kernel.features.jobs.running.folder import (
 )
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.node_types import text_for_worker
+from vgd_kernel.features.jobs.running.notebook_parameters import executed_name
 from vgd_kernel.features.jobs.running.orders import BUNDLE_PATH, Order
 from vgd_kernel.features.jobs.running.parameters import TargetError, failure_of
 from vgd_kernel.features.jobs.running.process import ActiveRun, RunProcessPool, carry_out
 from vgd_kernel.features.jobs.running.results import RESULTS, masked_names
-from vgd_kernel.features.jobs.running.targets import FLOW, kind_of, typed_values
+from vgd_kernel.features.jobs.running.targets import FLOW, run_kind_of, typed_values
 from vgd_kernel.features.jobs.settings import KERNEL_START_S
 from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.errors import VgdError
@@ -240,9 +241,9 @@ def _prepare(
     values = typed_values(source, parameters)
     output, environment = None, dict[str, str]()
     entries: Entries = ()
-    if kind_of(target) == "notebook":
+    if run_kind_of(target) == "notebook":
         kernel_of(source, kernel)
-        output = folder / target.name
+        output = folder / executed_name(target)
         environment[NOTEBOOK_VARIABLE] = str(source)
     else:
         refuse_empty(document := read_flow(source), target.name)

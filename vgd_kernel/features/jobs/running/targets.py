@@ -6,6 +6,7 @@ from typing import Any, Literal
 
 from vgd_kernel.features.jobs.running.flow_parameters import flow_parameters, read_flow
 from vgd_kernel.features.jobs.running.notebook_parameters import (
+    NOTEBOOK_SUFFIXES,
     notebook_parameters,
     read_notebook,
 )
@@ -37,13 +38,18 @@ def kind_of(target: Path) -> Literal["notebook", "flow"]:
     )
 
 
+def run_kind_of(file: Path) -> Literal["notebook", "flow"]:
+    """Like `kind_of`, but also for the Jupytext notebooks that only a step can run."""
+    return "notebook" if file.suffix in NOTEBOOK_SUFFIXES else kind_of(file)
+
+
 def read_parameters(target: Path) -> dict[str, Parameter] | None:
     """Return the parameters of a notebook or a flow by name; None if it accepts any name.
 
     Raises:
         TargetError: No such file, or neither a notebook nor a flow.
     """
-    if kind_of(target) == "notebook":
+    if run_kind_of(target) == "notebook":
         return notebook_parameters(read_notebook(target))
     return flow_parameters(read_flow(target).entries())
 
@@ -57,7 +63,7 @@ def typed_values(target: Path, arguments: Mapping[str, Any]) -> dict[str, Any]:
         TargetError: See `read_parameters`.
         ParameterError: A flow has no such parameter, or a value is of another type.
     """
-    known, kind = read_parameters(target), kind_of(target)
+    known, kind = read_parameters(target), run_kind_of(target)
     if known is None:
         return dict(arguments)
     if kind == "flow":

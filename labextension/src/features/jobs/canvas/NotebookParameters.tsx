@@ -30,7 +30,7 @@ function useDeclared(notebook: string): readonly JsonObject[] | string {
   const hasKernel = host.capabilities.parts === true;
   useEffect(() => {
     setDeclared([]);
-    if (!notebook.endsWith('.ipynb') || !hasKernel) return undefined;
+    if (!/\.(ipynb|py)$/.test(notebook) || !hasKernel) return undefined;
     let isCurrent = true;
     const timer = setTimeout(() => {
       void host
