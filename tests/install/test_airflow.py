@@ -69,7 +69,8 @@ def test_airflow_runs_the_notebooks_in_order_with_their_values_and_retries(tmp_p
     flow["count"].set(parameters=[row(name, name, "env") for name in ("note", "sizes", "tags")])
     write_notebook(
         dags / "count {x}.ipynb", "rows = 0\nnote = 'x'\nsizes = []\ntags = ['x']",
-        {"total": "rows * 2"}, "assert (note, sizes, tags) == ('', [3, 4.5], [])",
+        {"total": "rows * 2"}, "assert (note, sizes, tags) == ('', [3, 4.5], [])\nimport os\n"
+        "assert os.environ['VGD_DUE_TIME'].endswith(('+01:00', '+02:00'))",
     )  # fmt: skip
     codes = {
         "weekly": flow.to_airflow(

@@ -74,3 +74,41 @@ def sample_flow(folder: Path, *, first_of_report: str = "") -> Flow:
     flow.update("tab", {"env": environment})
     flow.save(folder / "weekly.flow.json")
     return flow
+
+
+PLAIN_WORKER = """
+import functools, runpy, sys
+import entrypoints
+from vgd_kernel.system.patches import defer_iri_grammar
+defer_iri_grammar()
+from jupyter_client.manager import AsyncKernelManager as Manager
+Manager.__init__ = functools.partialmethod(Manager.__init__, transport="ipc")
+entrypoints.get_group_all = lambda group: []
+sys.modules.update({name: None for name in sys.modules if name.startswith("vgd_")})
+runpy.run_path(sys.argv[1], run_name="__main__")
+"""
+"""Runs a script that can use neither this package nor papermill's plugins. Its kernels take no
+ports, which other tests could take first."""
+
+DATED_RESULTS = {
+    "due": "2026-04-02T00:30:00+02:00",
+    "values": "(datetime.date(2026, 4, 2), datetime.date(2026, 3, 1), Decimal('19.90'), 20260402)",
+}
+"""What `dated_flow` records for that due time, with ``into="day"``."""
+
+
+def dated_flow(folder: Path) -> Flow:
+    """Write a one-step workflow that uses the due time, its folder and annotated parameters."""
+    write_notebook(
+        folder / "extract.ipynb",
+        "from datetime import date\nfrom decimal import Decimal\nday = date.today()\n"
+        "since: date = date(2026, 1, 1)\nprice: Decimal = Decimal(0)\nstamp = 0",
+        {"due": "os.environ['VGD_DUE_TIME']", "values": "repr((day, since, price, stamp))"},
+        "import os\nopen(os.environ['VGD_RUN_FOLDER'] + '/extract.csv', 'w').close()",
+    )
+    flow = Flow("daily")
+    flow["tab"].configure(parameters={"day": "20200131"})
+    values = {"since": "2026-03-01", "price": "19.90", "stamp": "${day}"}
+    flow.notebook("extract.ipynb", parameters=values, name="extract")
+    flow.save(folder / "daily.flow.json")
+    return flow

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import ast
 import json
+import os
 import subprocess
 import sys
 from pathlib import Path
 
 import pytest
-from sample_workflow import ODD, sample_flow
+from sample_workflow import DATED_RESULTS, ODD, PLAIN_WORKER, dated_flow, sample_flow
 
 from vgd_kernel.features.jobs.exporting.airflow import literal
 
@@ -71,7 +72,8 @@ def test_the_dag_has_the_order_the_values_and_the_retries_of_the_workflow(tmp_pa
         '"site": params["site"],',
         '**results(["load_data"], rows="rows"),',
         '**results(["count", "load_data"], amount="total"),',
-        'return run_notebook("report.ipynb", parameters, copy_to="out/last.ipynb")',
+        'return run_notebook("report.ipynb", parameters, copy_to="out/last.ipynb", '
+        'types={"rows": "int", "amount": "int"})',
         '"retries": 1,',
         '"execution_timeout": timedelta(minutes=10),',
     } <= set(map(str.strip, code.splitlines()))
@@ -113,3 +115,34 @@ def test_the_trigger_form_can_send_a_default_unchanged(default, schema, fallback
 def test_a_trigger_becomes_a_schedule(trigger, schedule: str, tmp_path: Path) -> None:
     zone = {"timezone": "Europe/Berlin"} if isinstance(trigger, str) else {}
     assert f"schedule={schedule}," in sample_flow(tmp_path).to_airflow(trigger, **zone)
+
+
+SDK = """
+import json
+from datetime import UTC, datetime
+from types import SimpleNamespace as Facts
+
+def dag(**options):
+    return lambda function: function
+def task(function):
+    return lambda: print(json.dumps(function()))
+def get_current_context():
+    instance = Facts(dag_id="daily", run_id="run-1", task_id="extract")
+    return {"ti": instance, "logical_date": datetime(2026, 4, 1, 22, 30, tzinfo=UTC)}
+def CronTriggerTimetable(cron, timezone):
+    pass
+"""
+"""As much of ``airflow.sdk`` as runs one task."""
+
+
+@pytest.mark.integration
+def test_a_task_has_the_due_time_a_folder_and_types_with_papermill_alone(tmp_path: Path) -> None:
+    code = dated_flow(tmp_path).to_airflow("30 0 * * *", timezone="Europe/Berlin", into="day")
+    (tmp_path / "daily.py").write_text(code)
+    (tmp_path / "airflow").mkdir()
+    (tmp_path / "airflow/sdk.py").write_text(SDK)
+    command = [sys.executable, "-c", PLAIN_WORKER, tmp_path / "daily.py"]
+    variables = os.environ | {"AIRFLOW_HOME": str(tmp_path), "PYTHONPATH": str(tmp_path)}
+    output = subprocess.check_output(command, cwd=tmp_path, env=variables)
+    assert json.loads(output) == DATED_RESULTS
+    assert (tmp_path / "notebook-runs/daily/run-1/extract/extract.csv").is_file()

@@ -11,19 +11,9 @@ from pathlib import Path
 
 import pytest
 import yaml
-from sample_workflow import RESULTS, sample_flow
+from sample_workflow import DATED_RESULTS, PLAIN_WORKER, RESULTS, dated_flow, sample_flow
 
 from vgd_kernel.features.jobs.exporting import ExportError
-
-POD = """
-import functools, runpy, sys
-from vgd_kernel.system.patches import defer_iri_grammar
-defer_iri_grammar()
-from jupyter_client.manager import AsyncKernelManager as Manager
-Manager.__init__ = functools.partialmethod(Manager.__init__, transport="ipc")
-runpy.run_path(sys.argv[1], run_name="__main__")
-"""
-"""Runs a script. A pod has its ports to itself; here others could take those of a kernel."""
 
 
 def fill(text: str, values: dict[str, str]) -> str:
@@ -34,11 +24,14 @@ def fill(text: str, values: dict[str, str]) -> str:
     return text
 
 
-def play(spec: dict, folder: Path, **submitted: str) -> dict:
+def play(spec: dict, folder: Path, annotations: dict | None = None, **submitted: str) -> dict:
     """Run the script once for each task, with the variables that its pod would get."""
     main, template = spec["templates"]
-    parameters = {each["name"]: each["value"] for each in spec["arguments"]["parameters"]}
+    declared = spec.get("arguments", {}).get("parameters", [])
+    parameters = {each["name"]: each["value"] for each in declared}
     values = {f"workflow.parameters.{k}": value for k, value in (parameters | submitted).items()}
+    values["workflow.annotations.json"] = json.dumps(annotations)
+    values["workflow.creationTimestamp"] = "2026-05-05T05:05:05Z"
     script = folder / "script.py"
     script.write_text(fill(template["script"]["source"], {}), "utf-8")
     results = {}
@@ -50,7 +43,7 @@ def play(spec: dict, folder: Path, **submitted: str) -> dict:
         variables = {v["name"]: fill(v["value"], values | own) for v in template["script"]["env"]}
         assert "$" not in "".join(variables.values())
         variables["RESULTS"] = str(folder / "results.json")
-        command = [sys.executable, "-c", POD, script]
+        command = [sys.executable, "-c", PLAIN_WORKER, script]
         subprocess.run(command, cwd=folder, env=os.environ | variables, check=True)
         text = Path(variables["RESULTS"]).read_text("utf-8")
         values[f"tasks.{task['name']}.outputs.parameters.results"] = text
@@ -64,6 +57,22 @@ def test_the_script_hands_values_and_results_on_as_they_are(tmp_path: Path) -> N
 
     assert play(template["spec"], tmp_path, site="south") == RESULTS
     assert (tmp_path / "out/last.ipynb").exists()
+
+
+@pytest.mark.integration
+def test_a_task_has_the_due_time_a_folder_and_types_with_papermill_alone(tmp_path: Path) -> None:
+    code = dated_flow(tmp_path).to_argo("30 0 * * *", timezone="Europe/Berlin", into="day")
+    template, _ = yaml.safe_load_all(code)
+    scheduled = {"workflows.argoproj.io/scheduled-time": "2026-04-01T22:30:00Z"}
+    assert play(template["spec"], tmp_path, scheduled) == DATED_RESULTS
+    assert (tmp_path / "runs/run-1/extract/extract.csv").is_file()
+
+
+def test_the_default_image_has_a_valid_tag_and_a_note(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setattr("vgd_kernel.features.jobs.exporting.argo.version", lambda _: "1.dev2+g3")
+    code = sample_flow(tmp_path).to_argo()
+    assert "image: visualgriddev-server:1.dev2_g3\n" in code
+    assert "names no registry" in code
 
 
 def test_schedule_retries_time_limit_and_order_are_carried_over(tmp_path: Path) -> None:

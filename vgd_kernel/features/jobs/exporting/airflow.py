@@ -7,11 +7,10 @@ as Jinja templates.
 import keyword
 from collections.abc import Iterator, Mapping
 from datetime import UTC, date
-from importlib.resources import files
-from string import Template
 from typing import Any
 
 from vgd_kernel.features.jobs.exporting.plans import all_notes, portable_cron
+from vgd_kernel.features.jobs.exporting.templates import render
 from vgd_kernel.features.jobs.exporting.workflow import (
     Export,
     Step,
@@ -21,7 +20,6 @@ from vgd_kernel.features.jobs.exporting.workflow import (
     step_names,
 )
 from vgd_kernel.features.jobs.model import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
-from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 from vgd_kernel.toolkit.units.times import exact_duration
 
 _RESERVED = frozenset({
@@ -61,16 +59,17 @@ def to_airflow(workflow: Workflow, today: date) -> Export:
         sdk_names.insert(0, "Param")
     if "Timetable" in options["schedule"]:
         sdk_names.insert(0, options["schedule"].partition("(")[0])
-    times = ["UTC", "datetime"] if "start_date" in options else []
+    times = ["UTC", "date", "datetime"] if "start_date" in options else ["date", "datetime"]
     if "default_args" in options or isinstance(plan.trigger, IntervalTrigger):
         times.append("timedelta")
     tasks = [_task(step, names, workflow.parameters) for step in workflow.steps]
-    code = Template(files(__package__).joinpath("airflow.py.in").read_text("utf-8")).substitute(
+    code = render(
+        "airflow.py.in",
+        plan,
         notes=comment(notes) + ("\n" if notes else ""),
-        datetime_import=f"from datetime import {', '.join(times)}\n" if times else "",
+        datetime_names=", ".join(times),
         sdk_names=", ".join(sdk_names),
         kernel=literal(plan.kernel or None),
-        result_type=RESULT_TYPE,
         results=_RESULTS if any(step.from_results for step in workflow.steps) else "",
         options="".join(f"    {name}={value},\n" for name, value in options.items()),
         tasks="\n".join([*tasks, "".join(_dependencies(workflow, names))]),
@@ -171,13 +170,14 @@ def _task(step: Step, names: Mapping[str, str], defaults: Mapping[str, Any]) -> 
     parameters = "".join(f"            {row},\n" for row in rows)
     name = names[step.id]
     title = f"(task_display_name={literal(step.title)})" if step.title != name else ""
-    copy = f", copy_to={literal(step.output)}" if step.output else ""
+    options = {"copy_to": step.output, "from_due": step.from_due, "types": step.types}
+    keywords = "".join(f", {key}={literal(value)}" for key, value in options.items() if value)
     return (
         f"    @task{title}\n"
         f"    def {name}({'params' if step.from_workflow else ''}):\n"
         + (f"        parameters = {{\n{parameters}        }}\n" if rows else "")
         + f"        return run_notebook({literal(step.notebook)}, "
-        f"{'parameters' if rows else '{}'}{copy})\n"
+        f"{'parameters' if rows else '{}'}{keywords})\n"
     )
 
 

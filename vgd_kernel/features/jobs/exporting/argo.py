@@ -11,13 +11,12 @@ import math
 import re
 from collections.abc import Iterator, Mapping
 from importlib.metadata import version
-from importlib.resources import files
-from string import Template
 from typing import Any
 
 import yaml
 
 from vgd_kernel.features.jobs.exporting.plans import all_notes, interval_cron, portable_cron
+from vgd_kernel.features.jobs.exporting.templates import render
 from vgd_kernel.features.jobs.exporting.workflow import (
     Export,
     ExportError,
@@ -28,7 +27,6 @@ from vgd_kernel.features.jobs.exporting.workflow import (
     step_names,
 )
 from vgd_kernel.features.jobs.model import CronTrigger, IntervalTrigger, JobPlan, OnceTrigger
-from vgd_kernel.features.jobs.running.results import RESULT_TYPE
 
 Json = dict[str, Any]
 
@@ -40,7 +38,7 @@ LATE_START_S = 86_400
 _FILLED_IN = re.compile(r"\{\{|\$[($]")
 _INPUTS = {
     "notebook": None, "values": "{}", "from-workflow": "{}", "earlier": "{}", "from-results": "{}",
-    "copy-to": "",
+    "from-due": "{}", "types": "{}", "copy-to": "",
 }  # fmt: skip
 """The inputs of the notebook template, with their defaults."""
 
@@ -63,7 +61,14 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
     """
     plan, names = workflow.plan, step_names(workflow.steps, "-")
     name = identifier(plan.name, "-", "workflow")
-    image = image or f"visualgriddev-server:{version('visualgriddev')}"
+    image_notes = []
+    if not image:
+        # a tag cannot contain "+"; this is the name that build.sh gives
+        image = f"visualgriddev-server:{version('visualgriddev').replace('+', '_')}"
+        image_notes.append(
+            f"The image {image} names no registry. Add the one that you pushed it to, or choose "
+            "an image with --image."
+        )
     if claim and not re.fullmatch(r"[a-z0-9]([-.a-z0-9]*[a-z0-9])?", claim):
         raise ExportError(f"Invalid volume claim {claim!r}. Use a name such as my-notebooks.")
     variables = {key: _variable(key, value) for key, value in workflow.parameters.items()}
@@ -80,7 +85,7 @@ def to_argo(workflow: Workflow, *, image: str = "", claim: str = "") -> Export:
     if schedule := _schedule(plan):
         schedule["workflowSpec"] = {"workflowTemplateRef": {"name": name}}
         documents.append(_resource("CronWorkflow", name, schedule))
-    notes = all_notes(workflow, _notes(plan, is_scheduled=bool(schedule)))
+    notes = all_notes(workflow, [*_notes(plan, is_scheduled=bool(schedule)), *image_notes])
     text = yaml.dump_all(documents, Dumper=_Dumper, sort_keys=False, allow_unicode=True, width=1000)
     separator = "#\n" if notes else ""
     return Export(_HEADER + separator + comment(notes) + text, notes)
@@ -159,6 +164,8 @@ def _task(step: Step, names: Mapping[str, str], variables: Mapping[str, str]) ->
         "from-workflow": _json({k: variables[name] for k, name in step.from_workflow.items()}),
         "earlier": f"{{ {', '.join(outputs)} }}" if earlier else "{}",
         "from-results": _json(sources),
+        "from-due": _json(step.from_due),
+        "types": _json(step.types),
         "copy-to": _verbatim(step.output, "the path of an executed copy"),
     }
     task: Json = {"name": names[step.id], "template": "notebook"}
@@ -187,9 +194,10 @@ def _notebook_template(plan: JobPlan, image: str, variables: Mapping[str, str]) 
         **{variable: f"{{{{workflow.parameters.{k}}}}}" for k, variable in variables.items()},
         "KERNEL": _verbatim(plan.kernel, "the kernel"),
         "RUN": "{{workflow.name}}/{{pod.name}}",
+        "ANNOTATIONS": "{{workflow.annotations.json}}",
+        "CREATED": "{{workflow.creationTimestamp}}",
         "RESULTS": RESULTS_FILE,
     }
-    script = Template(files(__package__).joinpath("argo.py.in").read_text("utf-8"))
     template["outputs"] = {"parameters": [{"name": "results", "valueFrom": {"path": RESULTS_FILE}}]}
     template["script"] = {
         "image": image,
@@ -197,7 +205,7 @@ def _notebook_template(plan: JobPlan, image: str, variables: Mapping[str, str]) 
         "workingDir": "/notebooks",
         "volumeMounts": [{"name": "notebooks", "mountPath": "/notebooks"}],
         "env": [{"name": name, "value": value} for name, value in environment.items()],
-        "source": script.substitute(result_type=RESULT_TYPE),
+        "source": render("argo.py.in", plan),
     }
     return template
 

@@ -13,7 +13,6 @@ from pydantic import ValidationError
 
 from vgd_kernel.features.jobs.exporting.workflow import ExportError, Workflow
 from vgd_kernel.features.jobs.model import (
-    CronTrigger,
     EventTrigger,
     JobPlan,
     TimeTrigger,
@@ -66,7 +65,9 @@ def read_plan(fields: Mapping[str, Any]) -> JobPlan:
         raise ExportError(
             f"A parameter cannot be exported: {error}. Use JSON-serializable values."
         ) from None
-    if isinstance(plan.trigger, CronTrigger):
+    if isinstance(plan.trigger, TimeTrigger) and (
+        plan.trigger.timezone or plan.trigger.kind == "cron"
+    ):
         try:
             ZoneInfo(plan.trigger.timezone)
         except (ZoneInfoNotFoundError, ValueError, OSError):
@@ -117,8 +118,9 @@ def _plan_notes(workflow: Workflow) -> Iterator[str]:
     plan = workflow.plan
     if isinstance(plan.trigger, EventTrigger):
         yield f"The workflow runs only on demand, not {trigger_text(plan.trigger.model_dump())}."
-    if isinstance(plan.trigger, TimeTrigger) and plan.trigger.parameter:
-        yield f'The parameter "{plan.trigger.parameter}" does not receive the due time.'
+    is_due_passed = any(step.from_due for step in workflow.steps)
+    if isinstance(plan.trigger, TimeTrigger) and plan.trigger.parameter and not is_due_passed:
+        yield f'No notebook receives the due time in the parameter "{plan.trigger.parameter}".'
     if len(workflow.steps) > 1 and plan.timeout_s:
         yield "The timeout applies to each notebook, not to the whole run."
     if len(workflow.steps) > 1 and plan.retries.times:

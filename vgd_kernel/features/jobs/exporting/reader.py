@@ -17,14 +17,20 @@ from pydantic import BaseModel, ValidationError
 
 from vgd_kernel.features.jobs.exporting.plans import with_times_of
 from vgd_kernel.features.jobs.exporting.workflow import ExportError, Result, Step, Workflow
-from vgd_kernel.features.jobs.model import JobPlan
+from vgd_kernel.features.jobs.model import JobPlan, TimeTrigger
 from vgd_kernel.features.jobs.nodes.notebook import Notebook
 from vgd_kernel.features.jobs.running.flow_parameters import flow_parameters
 from vgd_kernel.features.jobs.running.notebook_parameters import (
+    JUPYTEXT_SUFFIX,
     notebook_parameters,
     read_notebook,
 )
-from vgd_kernel.features.jobs.running.parameters import in_types
+from vgd_kernel.features.jobs.running.parameters import (
+    NOT_FOR_TIMES,
+    Parameter,
+    due_format,
+    in_types,
+)
 from vgd_kernel.model import FlowDocument
 from vgd_kernel.model.document.expand import environment_pairs
 from vgd_kernel.model.document.wiring import is_structural, links_of, wires_of
@@ -178,7 +184,7 @@ def read_workflow(document: FlowDocument, folder: Path, plan: JobPlan) -> Workfl
     """
     order = read_order(document)
     values = in_types(flow_parameters(document.entries()), plan.parameters, of="the flow")
-    reader = _Reader(document, folder, values, plan.kernel)
+    reader = _Reader(document, folder, values, plan)
     steps = tuple(reader.step(document.entry(id), order.sources[id]) for id in order.sources)
     plan, timing_notes = with_times_of(reader.injects.values(), plan)
     unused = [
@@ -229,12 +235,16 @@ class _Reader:
     """Reads steps, each after those that it waits for."""
 
     def __init__(
-        self, document: FlowDocument, folder: Path, values: Mapping[str, Any], kernel: str
+        self, document: FlowDocument, folder: Path, values: Mapping[str, Any], plan: JobPlan
     ) -> None:
         self.parameters: dict[str, Any] = {}
         self.injects: dict[str, Inject] = {}
         self.notes: list[str] = []
-        self._document, self._folder, self._values, self._kernel = document, folder, values, kernel
+        self._document, self._folder, self._values = document, folder, values
+        self._kernel = plan.kernel
+        self._due_parameter = (
+            plan.trigger.parameter if isinstance(plan.trigger, TimeTrigger) else ""
+        )
         self._history: dict[str, list[str]] = {}  # the keys of `msg.steps` behind each step
 
     def step(self, node: Node, sources: tuple[Node, ...]) -> Step:
@@ -253,6 +263,7 @@ class _Reader:
 
         inputs = _StepInputs(declared, offered, after, earlier)
         self._read_form(node, config, inputs)
+        from_due = self._take_due_time(inputs, declared or {})
         constants, variables = inputs.constants, inputs.variables
 
         defaults = {name: variable.default for name, variable in variables.items()}
@@ -261,6 +272,15 @@ class _Reader:
         )
         for name, variable in variables.items():
             self._declare(variable.name, typed[name], node)
+        results = {
+            name: each for name, each in inputs.results.items() if each and name not in typed
+        }
+        types = {
+            name: kind
+            for name, parameter in (declared or {}).items()
+            if name in (*typed, *results, *from_due)
+            and (kind := self._task_type(parameter, is_typed=name in typed))
+        }
         return Step(
             node["id"],
             str(node.get("name") or Path(config.notebook).stem),
@@ -269,8 +289,41 @@ class _Reader:
             after,
             {name: typed[name] for name in constants},
             {name: variable.name for name, variable in variables.items()},
-            {name: each for name, each in inputs.results.items() if each and name not in typed},
+            results,
+            from_due,
+            types,
         )
+
+    def _take_due_time(
+        self, inputs: _StepInputs, declared: Mapping[str, Parameter]
+    ) -> dict[str, str]:
+        """Return `Step.from_due`, and remove the inputs that it replaces."""
+        due, formats = self._due_parameter, {}
+        if due not in self._values:  # a value that is given for the job wins
+            of_flow = flow_parameters(self._document.entries()).get(due)
+            for name, variable in list(inputs.variables.items()):
+                if variable.name == due:
+                    formats[name] = due_format(of_flow)
+                    del inputs.variables[name]
+                    inputs.results.pop(name, None)
+        own = declared.get(due)
+        is_free = due not in inputs.constants and due not in inputs.variables
+        if own is None or own.kind in NOT_FOR_TIMES or not is_free:
+            return formats
+        if due not in formats or own.time_type == "date":
+            formats[due] = due_format(own)
+        return formats
+
+    def _task_type(self, parameter: Parameter, *, is_typed: bool) -> str:
+        """Return the type that a task converts a value to, if any.
+
+        ``is_typed`` says that the value already has its JSON type.
+        """
+        if parameter.name == self._due_parameter and parameter.time_type:
+            return parameter.time_type
+        if parameter.is_converted:
+            return parameter.object_type
+        return parameter.kind if parameter.kind in ("int", "float") and not is_typed else ""
 
     def _initial_values(self, sources: tuple[Node, ...]) -> dict[str, Any]:
         """Return the values in the payload of a step that follows no other notebook."""
@@ -302,6 +355,11 @@ class _Reader:
             raise ExportError(
                 f"{mention(node)} receives a path only at run time. Enter the paths of the "
                 "notebook and its executed copy in the node."
+            )
+        if config.notebook.endswith(JUPYTEXT_SUFFIX):
+            raise ExportError(
+                f"papermill cannot run the script {config.notebook}. Convert it with `jupytext "
+                "--to ipynb --set-kernel -`, and choose that notebook in the node."
             )
         notebook = read_notebook(self._folder / config.notebook)
         if not (self._kernel or notebook["metadata"].get("kernelspec", {}).get("name")):

@@ -38,6 +38,8 @@ class Step:
         from_workflow: The name of a workflow parameter, by parameter.
         from_results: The results that may fill each parameter. The last one recorded wins, and
             without any the notebook's default applies.
+        from_due: The `due_format` of each parameter that gets the due time unless a result does.
+        types: The type to which the task converts a value, by parameter.
     """
 
     id: str
@@ -48,6 +50,8 @@ class Step:
     constants: Mapping[str, Any]
     from_workflow: Mapping[str, str]
     from_results: Mapping[str, tuple[Result, ...]]
+    from_due: Mapping[str, str]
+    types: Mapping[str, str]
 
 
 @dataclass(frozen=True, slots=True)

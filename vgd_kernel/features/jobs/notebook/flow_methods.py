@@ -256,11 +256,17 @@ class FlowJobs(BaseFlow):
 
         self.settle()
         job = {} if like is None else like.status()
-        plan = {"name": self.name} | {k: job[k] for k in JobPlan.model_fields if k in job}
+        plan: dict[str, Any] = {"name": self.name}
+        plan |= {k: job[k] for k in JobPlan.model_fields if k in job}
         if when is not None:
             plan["trigger"] = trigger_of(when, timezone)
+        plan |= fields
+        if into := plan.pop("into", ""):
+            if plan.get("trigger", {"kind": "none"})["kind"] == "none":
+                raise FlowError("into= needs a schedule. Pass one, such as '0 6 * * *'.")
+            plan["trigger"] = {**plan["trigger"], "parameter": into}
         folder = self.path.parent if self.path else (notebook_elsewhere() or Path()).parent
-        return read_workflow(self, folder, read_plan({**plan, **fields}))
+        return read_workflow(self, folder, read_plan(plan))
 
 
 def _jobs_by_file(servers: Mapping[str, Client]) -> Callable[[Path], list[Mapping[str, Any]]]:

@@ -32,7 +32,7 @@ _SHORT_NUMBER = re.compile(r"-?(\d+\.|\.\d+)([eE][+-]?\d+)?")
 NOT_FOR_TIMES = ("bool", "list", "dict")
 """Kinds of parameters that cannot hold a due time."""
 
-_CONSTRUCTORS = {
+CONSTRUCTORS = {
     "date": '__import__("datetime").date.fromisoformat({!r})',
     "datetime": '__import__("datetime").datetime.fromisoformat({!r})',
     "Decimal": '__import__("decimal").Decimal({!r})',
@@ -212,7 +212,7 @@ def object_source(parameter: Parameter, value: Any) -> str:
         parsers.get(parameter.object_type, datetime.fromisoformat)(str(value))
     except (ValueError, ArithmeticError):
         return ""
-    return _CONSTRUCTORS[parameter.object_type].format(str(value))
+    return CONSTRUCTORS[parameter.object_type].format(str(value))
 
 
 def _fits(parameter: Parameter, value: Any) -> bool:
@@ -276,22 +276,35 @@ def due_value(parameter: Parameter | None, due_time: str) -> Any:
     Raises:
         ParameterError: The type of the parameter cannot hold a time.
     """
-    if parameter is None:
+    format = due_format(parameter)
+    if parameter is None or format == "iso":
         return due_time
+    moment = datetime.fromisoformat(due_time)
+    if format == "epoch":
+        return moment.timestamp() if parameter.kind == "float" else int(moment.timestamp())
+    text = moment.strftime(format)
+    return int(text) if parameter.kind in ("int", "float") else text
+
+
+def due_format(parameter: Parameter | None) -> str:
+    """Return ``iso``, ``epoch`` or the ``strftime`` format in which a parameter gets a due time.
+
+    Raises:
+        ParameterError: The type of the parameter cannot hold a time.
+    """
+    if parameter is None:
+        return "iso"
     if parameter.kind in NOT_FOR_TIMES:
         raise ParameterError(
             f"The parameter {parameter.name!r} is a {parameter.kind} and cannot hold the due "
             "time. Choose a string, number, date or datetime parameter.",
             name=parameter.name,
         )
-    moment, is_number = datetime.fromisoformat(due_time), parameter.kind in ("int", "float")
     if parameter.time_type:
-        return moment.date().isoformat() if parameter.time_type == "date" else due_time
+        return "%Y-%m-%d" if parameter.time_type == "date" else "iso"
     if pattern := parameter.time_format or date_format(parameter.default):
-        return int(moment.strftime(pattern)) if is_number else moment.strftime(pattern)
-    if is_number:
-        return moment.timestamp() if parameter.kind == "float" else int(moment.timestamp())
-    return due_time
+        return pattern
+    return "epoch" if parameter.kind in ("int", "float") else "iso"
 
 
 def date_format(value: Any) -> str:
@@ -321,4 +334,4 @@ def due_source(parameter: Parameter, value: Any) -> str:
             name=parameter.name,
         ) from None
     text = (moment.date() if parameter.time_type == "date" else moment).isoformat()
-    return _CONSTRUCTORS[parameter.time_type].format(text)
+    return CONSTRUCTORS[parameter.time_type].format(text)
