@@ -4,11 +4,16 @@ from pathlib import Path
 
 import pandas as pd
 import pytest
+from sample_workflow import write_notebook
 
 from vgd_kernel import Flow, col
+from vgd_kernel.engine import RunOptions, start
+from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.planning.compile import compile_flow
 from vgd_kernel.features.environments.bundles import _listed
 from vgd_kernel.features.tables.inspection.upstream import LastMessages, Upstream
+from vgd_kernel.features.tables.model import Publishing
+from vgd_kernel.features.tables.publishing import LocalPublishing
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.security.confinement import Policy
@@ -135,3 +140,33 @@ def test_an_exported_script_uses_the_day_on_which_it_runs(rest):
     script = flow.to_python("pandas")
     exec(script.replace("pd.Timestamp.now()", "pd.Timestamp('2020-01-02')"), {})
     assert Path("out/20200102.csv").read_text() == "n\n2020\n"
+
+
+@pytest.mark.asyncio
+@pytest.mark.parametrize(("granted", "state"), [("2024", "finished"), ("{date:%Y}", "failed")])
+async def test_the_sandbox_checks_the_expanded_path(granted, state, tmp_path):
+    (tmp_path / granted).mkdir()
+    flow = new_flow()
+    flow.read_table("${site}-{date-1}.csv").write_table("{date:%Y}/a.csv")
+    source = tmp_path / "north-2024-02-29.csv"
+    policy = Policy(confined=True, read=(str(source),), write=(str(tmp_path / granted),))
+    services = {Policy: policy, Publishing: LocalPublishing()}
+    variables = {"VGD_DUE_TIME": DUE}
+    options = RunOptions(services=services, folder=RunFolder(tmp_path), environment=variables)
+    run = await start(flow, flow.registry, options)
+    await run.idle()
+    await run.stop()
+    assert run.verdict(is_final=True).state == state
+    assert (tmp_path / "2024/a.csv").exists() == (state == "finished")
+
+
+@pytest.mark.integration
+def test_a_later_notebook_is_reused_only_for_the_same_file(monkeypatch):
+    Path("north-2024-03-01.csv").write_text("n\n3\n")
+    write_notebook(Path("next.ipynb"), "", {})
+    flow = new_flow()
+    flow.read_table("${site}-{date-1}.csv").notebook("next.ipynb", reuse="always")
+    for due, executions in (("2024-03-01", 1), ("2024-03-01", 1), ("2024-03-02", 2)):
+        monkeypatch.setenv("VGD_DUE_TIME", due)
+        flow.run(wait=True).stop()
+        assert len(list(Path().glob("runs/*/next.ipynb"))) == executions
