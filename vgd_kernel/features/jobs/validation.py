@@ -289,8 +289,9 @@ class JobValidator:
         """
         try:
             path = source or self.path(job.target)
+            kind = kind_of(path)
             values = typed_values(path, given := revealed(self._secrets, arguments))
-            if kind_of(path) == "notebook":  # what was moved before sharing stays in the store
+            if kind == "notebook":  # what was moved before sharing stays in the store
                 values |= {k: v for k, v in arguments.items() if v != given[k] == values[k]}
             return stored_parameters(self._secrets, path, values) if self._secrets else values
         except TargetError as error:

@@ -7,6 +7,7 @@ import pytest
 
 from vgd_kernel import Flow
 from vgd_kernel.features.jobs.approvals import used_files
+from vgd_kernel.features.jobs.model import FieldError
 from vgd_kernel.features.jobs.running.cache import key_of
 from vgd_kernel.features.jobs.running.kernels import kernel_of
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
@@ -60,3 +61,9 @@ def test_without_jupytext_the_error_says_what_to_install(script, monkeypatch):
     monkeypatch.setitem(sys.modules, "jupytext", None)
     with pytest.raises(TargetError, match="pip install jupytext"):
         read_notebook(script)
+
+
+@pytest.mark.asyncio
+async def test_only_a_step_runs_it(schedule):
+    with pytest.raises(FieldError, match=r"Choose a notebook .* or a flow"):
+        await schedule.create({"target": "load.py"})

@@ -206,7 +206,7 @@ def test_a_missing_notebook_is_named(tmp_path):
 
 def test_what_is_neither_a_notebook_nor_a_flow_is_refused(tmp_path):
     with pytest.raises(TargetError, match=r"Choose a notebook .* or a flow"):
-        read_parameters(tmp_path / "script.py")
+        read_parameters(tmp_path / "script.sh")
 
 
 ENVIRONMENT = [
