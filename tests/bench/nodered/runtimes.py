@@ -253,7 +253,7 @@ class Runtime(ABC):
         """Return the CPU time that the process and its children have used."""
         process = psutil.Process(self.pid)
         family = [process, *process.children(recursive=True)]
-        return float(sum(sum(each.cpu_times()[:2]) for each in family))
+        return float(sum(sum(each.cpu_times()[:4]) for each in family))
 
     def memory_mib(self) -> float:
         """Return the resident memory of the process and its children."""

@@ -27,7 +27,7 @@ LIMIT_S = 60
 def mqtt(contest: Contest) -> Iterator[Row]:
     """Messages per second, QoS 0 and 1, with and without a function node in between."""
     total = 5_000 if contest.quick else 20_000
-    with _broker() as port:
+    with mosquitto() as port:
 
         def vary(contestant: Contestant, flow: Flow) -> Flow:
             return with_broker(flow, port, contestant)
@@ -41,7 +41,7 @@ def mqtt(contest: Contest) -> Iterator[Row]:
 
 
 @contextmanager
-def _broker() -> Iterator[int]:
+def mosquitto() -> Iterator[int]:
     """Run mosquitto without limits of its queues; the port."""
     folder, port = Path(tempfile.mkdtemp(prefix="vgd-bench-")), free_port()
     config = folder / "mosquitto.conf"

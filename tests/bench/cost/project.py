@@ -1,0 +1,102 @@
+"""The CPU time and memory of a whole Node-RED project, from its start to its last output."""
+
+from __future__ import annotations
+
+import contextlib
+import subprocess
+import time
+from collections import defaultdict
+from collections.abc import Callable, Iterable, Iterator
+from functools import partial
+from typing import NamedTuple
+
+from goals import NO_GOAL, Row, middle_of
+from nodered.flow_files import Flow
+from nodered.install import install
+from nodered.parts.mqtt_messages import mosquitto
+from nodered.runtimes import HOST, NodeRed, Output, Runtime, Vgd
+from waiting import wait_until
+
+from cost import building
+from cost.scripts import ratio_rows
+
+MESSAGES = 200
+INTERVAL_S = 0.01
+"""Readings arrive one by one, as from sensors."""
+
+NAME = f"a Node-RED project, start and {MESSAGES} messages"
+
+Outputs = dict[str, list[str]]
+"""The published payloads of each topic, in order."""
+
+
+class Lap(NamedTuple):
+    """The costs and results of one start of the project."""
+
+    cpu_s: float
+    memory_mib: float
+    outputs: Outputs
+    log: str
+
+
+@contextlib.contextmanager
+def _subscribed(broker: list[str]) -> Iterator[Output]:
+    """Collect what the project publishes, as lines with a topic and a payload."""
+    command = ["mosquitto_sub", *broker, "-v", "-t", "building/#"]
+    process = subprocess.Popen(command, stdout=subprocess.PIPE)
+    try:
+        yield Output(process)
+    finally:
+        process.terminate()
+        process.wait()
+
+
+def _publish(broker: list[str], topic: str, payloads: Iterable[str]) -> None:
+    command = ["mosquitto_pub", *broker, "-t", topic, "-l"]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, text=True) as process:
+        for payload in payloads:
+            print(payload, file=process.stdin, flush=True)
+            time.sleep(INTERVAL_S)
+
+
+def _by_topic(lines: list[str]) -> Outputs:
+    outputs: Outputs = defaultdict(list)
+    for line in lines:
+        topic, _, payload = line.partition(" ")
+        outputs[topic].append(payload)
+    return outputs
+
+
+def run_project(start: Callable[[Flow], Runtime], broker_port: int) -> Lap:
+    """Start the project, send it the readings and request its report."""
+    broker = ["-h", HOST, "-p", str(broker_port), "-q", "1"]
+    with _subscribed(broker) as published, start(building.flow(broker_port)) as runtime:
+        wait_until(lambda: building.SET_UP in "".join(runtime.lines()), "the setup")
+        published.wait(building.ONLINE)
+        _publish(broker, building.SENSORS, map(building.reading, range(MESSAGES)))
+        published.wait(f"{building.ACKNOWLEDGED} {MESSAGES - 1}")
+        _publish(broker, building.REPORT_REQUEST, ["{}"])
+        published.wait(building.REPORT)
+        outputs = _by_topic(published.lines())
+        return Lap(runtime.cpu_s(), runtime.memory_mib(), outputs, "\n".join(runtime.lines()))
+
+
+def project_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
+    """Run the project on ``vgd serve FILE`` and on Node-RED in turns, and compare the outputs."""
+    node_red = partial(NodeRed, installation=install())
+    pairs = []
+    with mosquitto() as port:
+        for _ in range(repetitions + 1):
+            ours, theirs = run_project(Vgd, port), run_project(node_red, port)
+            assert ours.outputs == theirs.outputs, "the outputs differ"
+            assert "runs in Node-RED's runtime" in ours.log, ours.log
+            pairs.append((ours, theirs))
+    del pairs[0]  # it has filled the compile caches
+    our_s = [ours.cpu_s for ours, _ in pairs]
+    their_s = [theirs.cpu_s for _, theirs in pairs]
+    yield from ratio_rows(NAME, 1.1, our_s, "Node-RED", their_s)
+    memory = "that project's memory"
+    yield middle_of(f"{memory}: VGD", "MiB", NO_GOAL, [ours.memory_mib for ours, _ in pairs])
+    yield middle_of(f"{memory}: Node-RED", "MiB", NO_GOAL, [lap.memory_mib for _, lap in pairs])
+    extra_mb = [(ours.memory_mib - theirs.memory_mib) * 2**20 / 1e6 for ours, theirs in pairs]
+    yield middle_of(f"{memory}: above Node-RED's", "MB", 35, extra_mb)
