@@ -44,6 +44,7 @@ from vgd_kernel.toolkit.security.confinement import TRUSTED
 
 if TYPE_CHECKING:
     from vgd_kernel.services.moves import Move
+    from vgd_kernel.services.store import Store
     from vgd_kernel.system.sqlite import Sequencer
 
 ServiceT = TypeVar("ServiceT")
@@ -255,6 +256,7 @@ class Platform:
         *,
         notebook_environment: Mapping[str, str] | None = None,
         sequencer: Sequencer | None = None,
+        store: Store | None = None,
         **options: Any,
     ) -> None:
         """Open the state folder and set up the features; `start` does the rest.
@@ -264,6 +266,7 @@ class Platform:
             root: Folder that notebooks and flows are below; workers run in it.
             notebook_environment: Variables for notebooks that jobs run, to find this server.
             sequencer: Commits on several servers; None with one.
+            store: The state folder, if the caller has opened it already.
             **options: For features, such as the ``cluster`` that workers come from.
 
         Raises:
@@ -277,8 +280,10 @@ class Platform:
         self.settings, self.root, self.options = settings, root.resolve(), options
         self.notebook_environment = dict(notebook_environment or {})
         folder = state_folder(settings, root)
-        settle(folder, root, revisions_file(settings))
-        self.store = Store(folder, sequencer=sequencer)
+        if store is None:
+            settle(folder, root, revisions_file(settings))
+            store = Store(folder, sequencer=sequencer)
+        self.store = store
         self.revisions = open_revisions(settings)
         self.secrets = SecretStore(secrets_folder(settings), installed(), _external(settings))
         self.standing = JobOwners(folder, settings.rights)

@@ -23,7 +23,6 @@ from vgd_server.forwarding import (
 )
 from vgd_server.hooks import hooks
 from vgd_server.people import person_of
-from vgd_server.viewers import answer_viewer
 
 MethodT = TypeVar("MethodT", bound=Callable[..., Any])
 
@@ -98,6 +97,8 @@ def _guarded(
             respond = partial(run, self, *args, **kwargs)
             resource, _, action = permission.partition(":")
             if action != "change" and await is_viewer(self, resource):
+                from vgd_server.viewers import answer_viewer  # most servers have no viewers
+
                 return await answer_viewer(self, respond, verbatim=verbatim)
             return await respond()
 

@@ -108,7 +108,8 @@ class VGDServerApp(ExtensionApp):  # type: ignore[misc]  # jupyter_server has no
 
     async def _start_jupyter_server_extension(self, serverapp: Any) -> None:
         """Resume the stored deployments and jobs. Returns quickly if there are none."""
-        await self.settings[SETTING].begin()
+        # a headless server has no other purpose, so its first request would start the platform
+        await self.settings[SETTING].begin(may_defer=not isinstance(serverapp, HeadlessApp))
 
     def current_activity(self) -> bool:
         """Prevent an idle shutdown (``shutdown_no_activity_timeout``) while there is work."""

@@ -1,18 +1,19 @@
 """The base class of the REST handlers: request parsing, platform access and JSON errors."""
 
+from __future__ import annotations
+
 import contextlib
 import json
 import os
 from http.client import responses
 from pathlib import Path
-from typing import Any, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, Protocol, TypeVar, runtime_checkable
 from urllib.parse import unquote_to_bytes
 
 from jupyter_server.base.handlers import APIHandler
 from pydantic import BaseModel, ConfigDict, ValidationError
 from tornado import web
 
-from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import (
     FlowError,
     FlowInvalidError,
@@ -26,6 +27,9 @@ from vgd_kernel.toolkit.values.well_formed import well_formed
 from vgd_server.forwarding import ROOT_HEADER
 from vgd_server.hooks import hooks
 from vgd_server.people import has_token, person_of
+
+if TYPE_CHECKING:
+    from vgd_kernel.app import Platform
 
 MAX_WAIT_S = 30.0
 """Longest long poll; proxies commonly cut a silent request after 60 s."""

@@ -20,12 +20,11 @@ from typing import Any
 
 from tornado import web
 
-from vgd_kernel.app import secret_store
 from vgd_kernel.model.document.file_style import RoomText
 from vgd_kernel.model.errors import PlatformError, VgdError
 from vgd_kernel.model.flow import Entry, parse_entries
 from vgd_kernel.model.registry import installed
-from vgd_kernel.services.secrets.secret_store import flow_in
+from vgd_kernel.services.secrets.secret_store import SecretStore, flow_in
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.system.tasks import TaskSet
 from vgd_server.forwarding import API, ElsewhereError, target
@@ -55,7 +54,7 @@ class FileIntake:
 
     async def extract_secrets(self, entries: list[Entry], path: str) -> list[Entry]:
         """Return the entries of a file without literal secrets; see `SecretStore.extract`."""
-        store = secret_store(installed())
+        store = _secret_store()
         taken = await asyncio.to_thread(store.extract, entries, self._file(path))
         await self._propagate(taken if taken != entries else [])
         return taken
@@ -71,7 +70,7 @@ class FileIntake:
     async def send(self, entries: list[Entry]) -> None:
         """Give the server that runs deployments and jobs the secrets of entries that it lacks."""
         settings = self._serverapp.web_app.settings
-        if not (used := await asyncio.to_thread(secret_store(installed()).used_by, entries)):
+        if not (used := await asyncio.to_thread(_secret_store().used_by, entries)):
             return
         try:
             store = (await settings["vgd_platform"].get()).secrets
@@ -106,8 +105,10 @@ class FileIntake:
     def _extract_from_file(self, content: bytes, path: str) -> tuple[bytes, list[Entry]]:
         """Return the new content, and its entries if it has changed."""
         file = self._file(path)
+        if not flow_in(content, file):
+            return content, []
         try:
-            taken = secret_store(installed()).extract_from_file(content, file)
+            taken = _secret_store().extract_from_file(content, file)
         except VgdError as error:
             raise web.HTTPError(500, "Cannot store the secrets in %s: %s", path, error) from None
         return taken, [] if taken is content else flow_in(taken, file)
@@ -149,6 +150,12 @@ class FileIntake:
             await self.send(entries)
         except VgdError as error:  # the file is saved; deploying it names what is missing
             logger.warning("Deployments and jobs did not receive a flow's secrets: %s", error)
+
+
+def _secret_store() -> SecretStore:
+    from vgd_kernel.app import secret_store  # loads the engine, which other files do not need
+
+    return secret_store(installed())
 
 
 def _is_last_chunk(model: dict[str, Any], path: str) -> bool:

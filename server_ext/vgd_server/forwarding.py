@@ -18,15 +18,14 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import parse_qsl, quote, urlencode
 
 from tornado.websocket import WebSocketClosedError
-from yarl import URL
 
 from vgd_kernel.model.errors import FlowError, PeerError
-from vgd_kernel.services.inspection import read_only_questions
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_server.people import HEADER, Person, person_of
 
 if TYPE_CHECKING:
     import aiohttp
+    from yarl import URL
 
 API = "vgd/api/"
 
@@ -141,7 +140,7 @@ class Forwarder:
         try:
             if handler.request.method != "GET":
                 async with asyncio.timeout(max(until_s - time.monotonic(), 1.0)):
-                    await self.read(place, URL(f"{place.url}{API}me", encoded=True))
+                    await self.read(place, _api_url(place, "me"))
                 is_sent = True
             await self.forward(handler, place, headers)
         except (PeerError, TimeoutError):
@@ -192,7 +191,7 @@ class Forwarder:
         """
         import aiohttp
 
-        url = URL(f"{place.url}{API}{path}", encoded=True)
+        url = _api_url(place, path)
         headers = {"Authorization": f"token {place.token}"}
         limit = aiohttp.ClientTimeout(total=ANSWER_S)
         try:
@@ -283,7 +282,13 @@ def target(place: ServerPlace, uri: str) -> URL:
         for item in parse_qsl(query, keep_blank_values=True)
         if item[0] not in _LOCAL_PARAMETERS
     ]
-    return URL(f"{place.url}{API}{path}{'?' if params else ''}{urlencode(params)}", encoded=True)
+    return _api_url(place, f"{path}?{urlencode(params)}" if params else path)
+
+
+def _api_url(place: ServerPlace, encoded_path: str) -> URL:
+    from yarl import URL  # like aiohttp, only a server that forwards needs it
+
+    return URL(f"{place.url}{API}{encoded_path}", encoded=True)
 
 
 def identity_headers(handler: Any, place: ServerPlace) -> dict[str, str]:
@@ -330,6 +335,8 @@ def changing_action(message: str | bytes) -> str:
     if not isinstance(frame, dict):
         return ""
     name = str(frame.get("question" if frame.get("kind") == "ask" else "command", ""))
+    from vgd_kernel.services.inspection import read_only_questions  # loads the engine
+
     return "" if name in read_only_questions() else name[:MAX_ACTION_LENGTH]
 
 

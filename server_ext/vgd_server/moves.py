@@ -27,7 +27,9 @@ from jupyter_server.services.contents.filemanager import FileContentsManager
 
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.moves import Move
+from vgd_kernel.services.revisions import RevisionStore
 from vgd_kernel.services.server_discovery import ServerPlace
+from vgd_kernel.settings import Settings, revisions_file
 from vgd_kernel.system.tasks import cancel_and_wait, wait_for_event
 from vgd_server.flow_files import flows_on_disk
 from vgd_server.forwarding import ElsewhereError
@@ -208,6 +210,10 @@ class MoveFollower:
 
     async def _report(self, old: Path, new: Path | None) -> None:
         settings = self._serverapp.web_app.settings
+        if settings["vgd_platform"].is_deferred:  # no job or deployment can refer to the file
+            if new is not None:
+                await asyncio.to_thread(_move_revisions, settings["vgd_settings"](), old, new)
+            return
         try:
             platform = await settings["vgd_platform"].get()
         except ElsewhereError as elsewhere:
@@ -218,6 +224,11 @@ class MoveFollower:
         else:
             if new is not None:
                 await platform.follow_move(Move(old, new))
+
+
+def _move_revisions(settings: Settings, old: Path, new: Path) -> None:
+    with contextlib.closing(RevisionStore(revisions_file(settings))) as revisions:
+        revisions.follow_move(old, new)
 
 
 def _log_failure(old: Path, new: Path | None, reason: str) -> None:

@@ -112,6 +112,10 @@ class Keeper:
             )
         return self.platform
 
+    @property
+    def is_deferred(self):
+        return False
+
     async def await_leader(self, until_s):
         pass
 

@@ -20,11 +20,12 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
+from vgd_kernel.features.jobs.errors import ApprovalConflictError
 from vgd_kernel.features.jobs.model import Job
 from vgd_kernel.features.jobs.running.cache import canvas_changes, local_code
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.store.jobs import JobTable
-from vgd_kernel.model.errors import FlowError, FlowSyntaxError
+from vgd_kernel.model.errors import FlowSyntaxError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.services.moves import Move
 from vgd_kernel.services.moves.notebook_nodes import retarget
@@ -75,12 +76,6 @@ class ApprovalTable:
                     "INSERT INTO job_approval SELECT id, ? FROM scheduled_job WHERE id = ?",
                     (json.dumps(asdict(approval)), job),
                 )
-
-
-class ApprovalConflictError(FlowError):
-    """The code has changed since its review, or a run is using it."""
-
-    http_status = 409
 
 
 class Approvals:

@@ -15,9 +15,8 @@ from vgd_server.forwarding import ElsewhereError
 from vgd_server.hooks import ExtensionHooks
 from vgd_server.people import person_of
 
-from vgd_kernel.features.jobs.approvals import ApprovalConflictError
+from vgd_kernel.features.jobs.errors import ApprovalConflictError
 from vgd_kernel.features.jobs.scheduler_adapter import take_over
-from vgd_kernel.features.jobs.service import Schedule
 from vgd_kernel.model.errors import PlatformError
 
 
@@ -31,6 +30,8 @@ async def saving(handler: Any, path: str) -> AsyncIterator[None]:
         with contextlib.suppress(ElsewhereError, PlatformError):
             person = person_of(handler)
             if person.space or handler.settings["vgd_settings"]().rights.has_editors:
+                from vgd_kernel.features.jobs.service import Schedule  # loads the platform
+
                 platform = await handler.settings["vgd_platform"].get()
                 may_schedule = await has_permission(handler, "jobs:change")
                 approvals = platform[Schedule].approvals

@@ -68,6 +68,12 @@ class Store:
         """The number of committed transactions; cached reads are valid while it is unchanged."""
         return self._database.written
 
+    def is_empty(self) -> bool:
+        """Return whether no table has a row."""
+        read = self._database.read
+        tables = read("SELECT name FROM sqlite_master WHERE type = 'table'")
+        return not any(read(f'SELECT 1 FROM "{name}" LIMIT 1') for (name,) in tables)  # noqa: S608 - the names are our own
+
     def cluster_id(self) -> str:
         """Return this cluster's unique ID, creating it on the first call."""
         if rows := self._database.read("SELECT id FROM cluster"):

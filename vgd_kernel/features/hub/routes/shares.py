@@ -18,7 +18,8 @@ class SpacesHandler(VGDHandler):
     @allowed("spaces:read")
     async def get(self) -> None:
         """Return the spaces that the user belongs in, and what is shared with them."""
-        await self.platform()
+        if not self.settings["vgd_platform"].is_deferred:  # every JupyterLab page asks this
+            await self.platform()
         self.answer({"user": self.user, "spaces": [], "shared": [], "reports": ""})
 
 

@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 
 from vgd_server.platform_manager import PlatformManager
 
-from vgd_kernel.app import Platform
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.services.server_discovery import note_holder
 from vgd_kernel.services.store import StateInUseError
@@ -22,6 +21,7 @@ from vgd_kernel.system.sqlite import lock
 from vgd_kernel.system.tasks import cancel_and_wait
 
 if TYPE_CHECKING:
+    from vgd_kernel.app import Platform
     from vgd_kernel.features.servers.extension.leadership import GroupRunner
     from vgd_kernel.features.servers.member import Member
 
@@ -53,8 +53,11 @@ class GroupPlatformManager(PlatformManager):
     async def _current(self) -> Platform:
         return await (super()._current() if self._group is None else self._group.get())
 
-    async def _start(self) -> None:
-        await (self._start_member() if is_replica(self._folder) else super()._start())
+    async def _start(self, *, may_defer: bool) -> None:
+        if is_replica(self._folder):
+            await self._start_member()
+        else:
+            await super()._start(may_defer=may_defer)
 
     def _tasks(self) -> list[asyncio.Task[None] | None]:
         return [*super()._tasks(), self._group_task]
