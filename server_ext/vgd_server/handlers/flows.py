@@ -10,7 +10,6 @@ from jupyter_server.services.contents.filemanager import FileContentsManager
 from jupyter_server.utils import ensure_async
 from tornado import web
 
-from vgd_kernel.app import check_flow
 from vgd_kernel.model.errors import FlowError, PlatformError
 from vgd_kernel.model.flow import FlowDocument
 from vgd_kernel.model.registry import installed
@@ -90,6 +89,8 @@ class FlowCheckHandler(VGDHandler):
         registry = folder_types(
             self, body.folder, body.flow, "jobs" if body.as_job else "deployments"
         )
+        from vgd_kernel.app import check_flow  # loads the engine
+
         problems = await asyncio.to_thread(check_flow, document, registry)
         if body.as_job:
             policy = self.settings["vgd_settings"]().sandbox.policy("jobs")

@@ -1,4 +1,4 @@
-"""The REST route for the current user's identity and permissions."""
+"""The REST routes for the current user, which every JupyterLab page requests."""
 
 from vgd_server.access import allowed, permissions
 from vgd_server.base import VGDHandler
@@ -20,4 +20,13 @@ class MeHandler(VGDHandler):
         )
 
 
-ROUTES = [("/me", MeHandler)]
+class SpacesHandler(VGDHandler):
+    @allowed("spaces:read")
+    async def get(self) -> None:
+        """Return the spaces that the user belongs in, and what is shared with them."""
+        if not self.settings["vgd_platform"].is_deferred:
+            await self.platform()  # in a hub, this forwards the request to the service
+        self.answer({"user": self.user, "spaces": [], "shared": [], "reports": ""})
+
+
+ROUTES = [("/me", MeHandler), ("/spaces", SpacesHandler)]

@@ -7,7 +7,6 @@ import asyncio
 
 from pydantic import Field
 
-from vgd_kernel.app import secret_store
 from vgd_kernel.model.registry import installed
 from vgd_kernel.services.secrets.intake import EXACT, VALUE
 from vgd_kernel.services.shared_files import is_shared, wait_until_shared
@@ -40,6 +39,8 @@ class NodeSecretsHandler(VGDHandler):
         await self._set(id, None)
 
     async def _set(self, id: str, values: dict[str, str] | None) -> None:
+        from vgd_kernel.app import secret_store  # loads the engine
+
         own = secret_store(installed())
         if not is_shared(own.folder):  # one of several servers gets them from its leader
             await asyncio.to_thread(own.set, id, values)

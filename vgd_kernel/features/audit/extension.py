@@ -19,7 +19,6 @@ from vgd_server.hooks import ExtensionHooks
 from vgd_server.people import person_of
 from vgd_server.routes import Parts, declared, parts_for
 
-from vgd_kernel.app import secret_store
 from vgd_kernel.feature import FeatureError
 from vgd_kernel.features.audit.differences import Facts, Hidden, difference
 from vgd_kernel.features.audit.log import AuditLog
@@ -167,6 +166,8 @@ class Watch:
 
     async def change(self, after: Facts | None) -> dict[str, Any]:
         """Return the resource's name and changed fields, without secrets."""
+        from vgd_kernel.app import secret_store  # loads the engine
+
         secrets = await asyncio.to_thread(secret_store(installed()).values)
         was, now = difference(self.before, after, secrets)
         return {"name": self.key[:MAX_NAME_LENGTH], "before": was, "after": now}

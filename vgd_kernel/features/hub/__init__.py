@@ -30,7 +30,6 @@ FEATURE = Feature(
         "/limits",
         "/plain-secrets",
         "/shares",
-        "/spaces",
         "/usage",
     ),
     questions=("hosting.spaces",),

@@ -54,14 +54,6 @@ paths:
         "204": {description: The limits were removed.}
         "400": {$ref: "#/components/responses/Refused"}
         "403": {$ref: "#/components/responses/Refused"}
-  /spaces:
-    get:
-      summary: List the user's JupyterHub spaces, and the items shared with the user.
-      operationId: listSpaces
-      x-permission: spaces:read
-      responses:
-        "200": {description: Both lists are empty outside of a hub., content: {application/json: {schema: {$ref: "#/components/schemas/Spaces"}}}}
-        "403": {$ref: "#/components/responses/Refused"}
   /plain-secrets:
     parameters: &item
       - {name: kind, in: query, required: true, schema: {enum: [job, deployment, flow]}}
@@ -244,23 +236,6 @@ paths:
         "404": {$ref: "#/components/responses/Refused"}
 components:
   schemas:
-    Share:
-      type: object
-      required: [id, space, kind, name, title, to, may, by, created]
-      additionalProperties: false
-      properties:
-        id: {type: string}
-        space: {type: string, description: The space that contains the item.}
-        kind: {enum: [report, job, deployment, flow]}
-        name: {type: string}
-        title: {type: string, description: "For a job, its name when it was shared. Otherwise the same as `name`."}
-        to: {type: string}
-        may: {enum: [look, run, edit]}
-        deployment: {type: string, description: "Only for a flow that was renamed after it was shared: the deployment that the share still opens."}
-        is_confirmed: {type: boolean, description: Absent for a share from an earlier release until it is confirmed.}
-        by: {type: string}
-        created: {type: number}
-        permissions: {type: array, items: {type: string}, description: "The permissions that the share gives the recipient, limited by their role."}
     HiddenValues:
       type: object
       required: [values]
@@ -285,23 +260,6 @@ components:
         secrets:
           type: array
           items: {type: object, required: [place, name, is_movable], properties: {place: {type: string}, name: {type: string}, is_movable: {type: boolean}}}
-    Spaces:
-      type: object
-      required: [user, spaces, shared, reports]
-      additionalProperties: false
-      properties:
-        user: {type: string}
-        spaces:
-          type: array
-          items:
-            type: object
-            required: [name, permissions]
-            additionalProperties: false
-            properties:
-              name: {type: string}
-              permissions: {type: array, items: {type: string}}
-        shared: {type: array, items: {$ref: "#/components/schemas/Share"}}
-        reports: {type: string, description: Path on the hub's host; followed by `SPACE/JOB` it is the address of a report.}
     GroupFile:
       type: object
       required: [path, is_folder, size, modified]

@@ -1,4 +1,4 @@
-"""Fallback routes for shares and spaces on a server outside a hub, where sharing is off.
+"""Fallback routes for shares on a server outside a hub, where sharing is off.
 
 In a hub, the server forwards these requests to the service (`web_service.share_routes`).
 """
@@ -12,15 +12,6 @@ ALONE = (
     "Sharing requires a JupyterHub, and this server is not part of one. To give users access "
     "here, assign them a role ([[rights.users]] in vgd.toml)."
 )
-
-
-class SpacesHandler(VGDHandler):
-    @allowed("spaces:read")
-    async def get(self) -> None:
-        """Return the spaces that the user belongs in, and what is shared with them."""
-        if not self.settings["vgd_platform"].is_deferred:  # every JupyterLab page asks this
-            await self.platform()
-        self.answer({"user": self.user, "spaces": [], "shared": [], "reports": ""})
 
 
 class SharesHandler(VGDHandler):
@@ -50,7 +41,6 @@ class ConfirmationHandler(VGDHandler):
 
 
 ROUTES = [
-    ("/spaces", SpacesHandler),
     ("/shares", SharesHandler),
     ("/shares/{id}", ShareHandler),
     ("/shares/{id}/confirmation", ConfirmationHandler),
