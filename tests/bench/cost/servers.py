@@ -13,10 +13,13 @@ from pathlib import Path
 from typing import Any
 from unittest import mock
 
+import programs
 import psutil
 from goals import NO_GOAL, Row, middle_of, single
+from lab_driver import CHROMIUM_FLAGS, browser_path
 from nodered.install import install
 from nodered.runtimes import NodeRed
+from playwright.sync_api import Browser, sync_playwright
 from ports import free_port
 from waiting import wait_until
 
@@ -44,6 +47,10 @@ class Server:
     def memory_mb(self) -> float:
         """Return the proportional set size, which counts shared pages once."""
         return float(sum(each.memory_full_info().pss for each in self._family())) / 1e6
+
+    def resident_mb(self) -> float:
+        """Return the resident set size, which does not depend on what else is running."""
+        return float(sum(each.memory_info().rss for each in self._family())) / 1e6
 
     def idle_percent(self, seconds: float) -> float:
         time.sleep(seconds / 4)  # work that follows a change is not idle cost
@@ -102,7 +109,7 @@ def start_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
             ours.append(server.cpu_s())
         with NodeRed([], installation) as peer:
             theirs.append(peer.cpu_s())
-    yield from ratio_rows("vgd serve, to its first answer", 1.5, ours[1:], "Node-RED", theirs[1:])
+    yield from ratio_rows("vgd serve, to its first answer", 1.3, ours[1:], "Node-RED", theirs[1:])
     with _serve() as server, _client(server) as client:
         client.deploy("f0", _flow(0))
         for word, goal in (("--help", 10), ("ps", 20)):
@@ -141,18 +148,34 @@ def deploying_rows(_: int, /, *, quick: bool) -> Iterator[Row]:
     yield middle_of("the last tenth of them, against the first", "times", 1.2, [growth])
 
 
+def _lab_costs(browser: Browser, *, has_extension: bool) -> tuple[float, float]:
+    """Return the CPU seconds and megabytes of JupyterLab's server after a page has loaded."""
+    # Real-time collaboration imports our document type, even where our extension is disabled.
+    # Language servers and the build check start processes, which only add noise.
+    extensions = {"vgd_server": has_extension, "jupyter_server_ydoc": False, "jupyter_lsp": False}
+    port = free_port()
+    command = [sys.executable, "-m", "jupyterlab", "--allow-root", "--no-browser", f"--port={port}"]
+    command.append(f"--ServerApp.jpserver_extensions={extensions}")
+    command.append("--ServerApp.tornado_settings={'page_config_data': {'buildCheck': False}}")
+    command.append("--LabApp.extension_manager=readonly")  # the default one contacts PyPI
+    url = f"http://127.0.0.1:{port}"
+    with _started(command, f"{url}/api") as server, browser.new_page() as page:
+        page.goto(f"{url}/lab?token={TOKEN}")
+        page.locator(".jp-LauncherCard", has_text="Flow Notebook").wait_for()
+        page.wait_for_load_state("networkidle")
+        return server.cpu_s(), server.resident_mb()
+
+
 def jupyter_rows(repetitions: int, /, *, quick: bool) -> Iterator[Row]:
-    """Start JupyterLab's server with the extension and without it."""
-
-    def costs(*, is_enabled: bool) -> tuple[float, float]:
-        port = free_port()
-        options = [f"--ServerApp.jpserver_extensions=vgd_server={is_enabled}"]
-        command = [sys.executable, "-m", "jupyterlab", "--allow-root", "--no-browser", *options]
-        with _started([*command, f"--port={port}"], f"http://127.0.0.1:{port}/api") as server:
-            time.sleep(0 if quick else 5)  # extensions continue to start after the first answer
-            return server.cpu_s(), server.memory_mb()
-
-    laps = [(costs(is_enabled=True), costs(is_enabled=False)) for _ in range(repetitions + 1)][1:]
+    """Open JupyterLab in a browser, on a server with the extension and on one without it."""
+    programs.install("chromium")
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=browser_path(), args=CHROMIUM_FLAGS)
+        _lab_costs(browser, has_extension=True)  # compiles the bytecode
+        laps = [
+            (_lab_costs(browser, has_extension=True), _lab_costs(browser, has_extension=False))
+            for _ in range(repetitions)
+        ]
     name = "the unused extension in JupyterLab's server"
     yield middle_of(f"{name}, CPU time", "s", 0.3, [on[0] - off[0] for on, off in laps])
     yield middle_of(f"{name}, memory", "MB", 20, [on[1] - off[1] for on, off in laps])

@@ -82,5 +82,18 @@ FEATURE = Feature(
         "worker.process_restart",
         "worker.worker_options",
     ),
+    routes=(
+        "/dashboard",
+        "/deployments",
+        "/editor",
+        "/history",
+        "/pages",
+        "/sandbox",
+        "/worker-certificates",
+        "/workers",
+        # others serve these, and this feature describes their changes for the audit log
+        "/offers",
+        "/secrets",
+    ),
     public=("notebook.deployment:Deployment", "notebook.deployment:deployments"),
 )

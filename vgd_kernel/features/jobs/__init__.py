@@ -63,6 +63,7 @@ FEATURE = Feature(
         "timetable",
         "topics",
     ),
+    routes=("/events", "/jobs", "/mail", "/runs"),
     public=(
         "notebook.job:Job",
         "notebook.job:jobs",

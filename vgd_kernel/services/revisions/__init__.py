@@ -9,6 +9,7 @@ import json
 import zlib
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from functools import cached_property
 from pathlib import Path
 from typing import Any
 
@@ -76,7 +77,12 @@ class RevisionStore:
             PlatformError: It cannot be used.
         """
         self._database = Database(file, MIGRATIONS)
-        self._secrets = SecretStore(file.parent / "secrets", installed())
+        self._secrets_folder = file.parent / "secrets"
+
+    @cached_property
+    def _secrets(self) -> SecretStore:
+        """The secret store. It needs the node types, which listing and moving files do not."""
+        return SecretStore(self._secrets_folder, installed())
 
     def move_secrets(self) -> None:
         """Move the secrets out of revisions of earlier releases, and erase them from the file.
