@@ -69,6 +69,8 @@ class FileIntake:
 
     async def send(self, entries: list[Entry]) -> None:
         """Give the server that runs deployments and jobs the secrets of entries that it lacks."""
+        if not entries:
+            return
         settings = self._serverapp.web_app.settings
         if not (used := await asyncio.to_thread(_secret_store().used_by, entries)):
             return
