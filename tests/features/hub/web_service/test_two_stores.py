@@ -12,8 +12,8 @@ from vgd_server.forwarding import ElsewhereError
 
 import vgd_kernel as vgd
 from vgd_kernel.app import secret_store
+from vgd_kernel.features.deployments.notebook import flow_methods
 from vgd_kernel.features.deployments.own_secrets import with_own_secrets
-from vgd_kernel.features.hub.notebook import flow_methods
 from vgd_kernel.model import installed
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.secrets import SecretStore
