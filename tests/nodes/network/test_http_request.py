@@ -14,8 +14,8 @@ import websockets
 from ports import closed_port, free_port
 
 from vgd_kernel.model import FlowDocument
-from vgd_kernel.nodes.network._http_call import is_direct
 from vgd_kernel.testing.nodered.fixtures import make_certificate
+from vgd_kernel.toolkit.net.proxies import is_direct
 
 OpenFlow = Callable[..., AbstractAsyncContextManager[Any]]
 

@@ -15,6 +15,7 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `nodes._formats`: the reader, starting at `reader`, with one module for each guess (`separators`,
   `layout`, `numbers`, `dates`, `encodings`). Encoding detection itself is shared with the documents
   feature and lives in `vgd_kernel.system.encodings`.
+- `nodes._api`: the requests, pages and watermarks of *read api*.
 - `inspection`: previews for forms. The kernel runs the upstream steps; for any other upstream node
   it uses the last message from a run.
 - `nodes._planning`: how nodes reach `plan`. `settings`: when it applies, and its limits.
@@ -22,6 +23,7 @@ ambiguous values stay text. Its warnings travel with the message to the report.
 - `columns`: ``col``, formulas as Python expressions. `sugar`: the node methods that take them.
 - `publishing`: the service through which nodes write reports and files.
 - `empty_lists`: tables without rows whose columns or types are unknown, also for *sql*.
+- `http_errors`: the warning about an error response that is taken for a table, also for *sql*.
 - `stray_text`: numbers in text columns, for *sql* and *predict*.
 - `stored_times`: the time format of appends to SQLite, also for *sql*.
 - `exporting`: a table or a chart as a file, for email attachments.
@@ -33,6 +35,7 @@ FEATURE = Feature(
     exports=(
         "empty_lists",
         "exporting",
+        "http_errors",
         "inspection.previews",
         "inspection.upstream",
         "model",

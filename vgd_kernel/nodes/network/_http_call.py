@@ -1,6 +1,6 @@
 """Builds the request of an http request node, and parses the cookies of its response.
 
-That covers the URL, headers, cookies and body, and the choice of a proxy.
+That covers the URL, headers, cookies and body.
 """
 
 from __future__ import annotations
@@ -8,11 +8,11 @@ from __future__ import annotations
 import math
 import re
 import secrets
-from collections.abc import Iterable, Mapping
+from collections.abc import Mapping
 from typing import Any
 from urllib.parse import quote, urlsplit
 
-from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model import UNDEFINED, Message
 from vgd_kernel.model.errors import FlowError, ThrownError
 from vgd_kernel.nodes.network._headers import update
 from vgd_kernel.toolkit.js.kinds import ArrayValue, BigInt
@@ -23,9 +23,6 @@ from vgd_kernel.toolkit.values.well_formed import to_utf8
 _PERCENT = re.compile(r"%(?![0-9a-fA-F]{2})")
 _NO_HOST = re.compile(r"[\s#%<>?@\[\\\]^|]")
 _SAFE = "!~*'()"
-
-_PORTS = {"http": 80, "https": 443, "ws": 80, "wss": 443}
-_WITH_PORT = re.compile(r"(.+):(\d+)\Z")
 
 
 def clean_url(url: str, *, secure: bool) -> str:
@@ -228,47 +225,3 @@ def response_cookies(lines: Any) -> dict[str, dict[str, str]]:
             attributes = {key: text for key, mark, text in parts[1:] if mark}
             cookies[name] = {**attributes, "value": decode_component(content) or content}
     return cookies
-
-
-# Proxy selection. The environment variables are curl's: ``http_proxy``, ``https_proxy``,
-# ``all_proxy`` and ``no_proxy``. Lowercase names take precedence.
-
-
-def proxy_of(url: str, ctx: Context) -> str:
-    """Return the URL of the proxy that the environment names for a URL, empty for none."""
-
-    def variable(name: str) -> str:
-        value = ctx.env(name) or ctx.env(name.upper())
-        return to_text(value) if value else ""
-
-    scheme = url.partition("://")[0].lower()
-    if is_direct(url, re.split(r"[,\s]", variable("no_proxy"))):
-        return ""
-    proxy = variable(f"{scheme}_proxy") or variable("all_proxy")
-    return proxy if not proxy or "://" in proxy else f"{scheme}://{proxy}"
-
-
-def is_direct(url: str, hosts: Iterable[str]) -> bool:
-    """Return whether a URL bypasses the proxy.
-
-    >>> is_direct("http://a.example.com:81/", [".example.com:80"]), is_direct("http://x/", ["*"])
-    (False, True)
-    """
-    try:
-        parts = urlsplit(url)
-        host, port = parts.hostname or "", parts.port or _PORTS.get(parts.scheme, 0)
-        host = f"[{host}]" if ":" in host else host
-    except ValueError:
-        return True
-    for text in hosts:
-        item = text.strip().lower()
-        with_port = _WITH_PORT.match(item)
-        name = with_port[1] if with_port else item
-        if not name or (with_port and int(with_port[2]) not in (0, port)):
-            continue
-        if name[0] in ".*":
-            if host.endswith(name.removeprefix("*")):
-                return True
-        elif host == name:
-            return True
-    return False

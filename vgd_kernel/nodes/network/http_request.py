@@ -32,9 +32,7 @@ from vgd_kernel.nodes.network._http_call import (
     check_url,
     clean_url,
     get_body,
-    is_direct,
     make_body,
-    proxy_of,
     response_cookies,
     take_cookies,
     with_query,
@@ -51,6 +49,7 @@ from vgd_kernel.toolkit.net.http import (
     NetworkTimes,
     http_session,
 )
+from vgd_kernel.toolkit.net.proxies import is_direct, proxy_of
 from vgd_kernel.toolkit.runtime.circuits import Circuits
 from vgd_kernel.toolkit.security.confinement import SandboxError
 from vgd_kernel.toolkit.security.credentials import Credentials, NodeWithCredentials
@@ -89,6 +88,9 @@ class HttpRequestNode(NodeWithCredentials):
     error is sent to *catch* nodes. Unless **Only send errors to catch nodes** is selected, the
     message is also passed on, with the error code in `msg.statusCode`. The username and password
     are stored as credentials.
+
+    As in Node-RED, a response with a status of 400 or more is passed on like any other. With **Fail
+    on an error status**, it goes to *catch* nodes instead. For a table from an API, use *read api*.
     """
 
     spec = NodeSpec(
@@ -132,6 +134,7 @@ class HttpRequestNode(NodeWithCredentials):
                 labels={"txt": "a string", "bin": "a buffer", "obj": "a parsed JSON object"},
             ),
             "headers": hint(),
+            "failOnStatus": hint(),
             "authType": hint(
                 labels={"": "None", "basic": "Basic", "digest": "Digest", "bearer": "Bearer"},
                 section="Security",
@@ -169,6 +172,12 @@ class HttpRequestNode(NodeWithCredentials):
     senderr: Flag = Field(default=False, title="Only send errors to catch nodes")
     headers: list[Header] = Field(default_factory=list, title="Headers")
     useAuth: Flag = hidden_field(False)  # noqa: N815 - Node-RED's name
+    fail_on_status: Flag = Field(
+        default=False,
+        alias="failOnStatus",
+        title="Fail on an error status",
+        description="A status of 400 or more is an error. Node-RED ignores this option.",
+    )
 
     @classmethod
     def upgrade(cls, raw: Mapping[str, Any]) -> dict[str, Any]:
@@ -389,7 +398,7 @@ class Requester:
 
     def _proxy_of(self, url: str) -> str:
         if self._proxy is None:
-            return proxy_of(url, self._ctx)
+            return proxy_of(url, self._ctx.env)
         return "" if is_direct(url, self._proxy.noproxy) else str(self._proxy.address())
 
     async def _attempt(self, call: HttpCall) -> HttpAnswer:
@@ -442,11 +451,18 @@ class Requester:
         msg["retry"] = 0
         if "set-cookie" in headers:
             msg["responseCookies"] = cookies
+        has_failed = self._config.fail_on_status and answer.status >= 400
         if kind == "obj":
             try:
                 msg["payload"] = {} if answer.status == 204 else parse_json(msg["payload"])
             except ExpressionError:
-                ctx.log("JSON parse error", level="warn", msg=msg)
+                if not has_failed:  # an error page is often HTML
+                    ctx.log("JSON parse error", level="warn", msg=msg)
+        if has_failed:
+            address = without_user(answer.url).partition("?")[0]  # the query may hold a key
+            ctx.status("red", "ring", f"HTTP {answer.status}")
+            ctx.error(FlowError(f"{address} responded with HTTP {answer.status}."), msg)
+            return
         if self._open == 1:
             ctx.status()
         ctx.send(msg)

@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from vgd_kernel.features.tables.empty_lists import as_partial, is_named, lacks_columns, note_origin
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame
 from vgd_kernel.features.tables.nodes._table import counted
 from vgd_kernel.features.tables.nodes._warnings import show_result
@@ -29,6 +30,7 @@ class FunctionSteps:
         import_in_background("pandas")
 
         async def work(msg: Message) -> Message:
+            warn_of_http_error(ctx, msg)
             began_s = time.perf_counter()
             ctx.status("blue", "ring", "working")
             try:

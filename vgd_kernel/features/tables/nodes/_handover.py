@@ -10,6 +10,7 @@ import asyncio
 from collections.abc import Awaitable, Sequence
 from typing import Any
 
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.runtime.platform_context import platform
@@ -19,6 +20,7 @@ async def hand_over(
     ctx: Context, msg: Message, inputs: Sequence[Any], work: Awaitable[Message | None]
 ) -> Message | None:
     """Return the result of a node's work on some tables, in the form that its receivers take."""
+    warn_of_http_error(ctx, msg)
     is_foreign = any(map(_has_foreign_columns, inputs))
     try:
         result = await work

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, ClassVar
 
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.nodes._planning import hold
 from vgd_kernel.features.tables.nodes._reads import Reads
@@ -63,6 +64,7 @@ class AppendTables(TableStep):
 
         async def work(msg: Message) -> Message | None:
             sender, wires = msg.pop(SENDER, None), [id for id, _ in platform(ctx).senders]
+            warn_of_http_error(ctx, msg)
             messages = rounds.add(msg, sender, wires, ctx.time()) if sender in wires else [msg]
             if not messages:
                 ctx.status("blue", "ring", "waiting for the other tables")

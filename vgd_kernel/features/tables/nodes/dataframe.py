@@ -7,6 +7,7 @@ from typing import Any, ClassVar, Literal
 
 from pydantic import Field, ValidationInfo, field_validator
 
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.nodes._frames import (
     column_types,
     names,
@@ -138,6 +139,7 @@ class DataFrame(Node):
         reported: set[str] = set()
 
         def receive(msg: Message) -> None:
+            warn_of_http_error(ctx, msg)
             value = shaped(paths.get(msg, path))
             if self.mode == "rows":
                 for text, level in row_losses(value, reported):

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Literal
 from pydantic import Field
 
 from vgd_kernel.features.tables.empty_lists import is_blank
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.nodes._columns import (
     dates,
     is_arrow_decimal,
@@ -251,6 +252,7 @@ class JoinTables(TableStep):
             sender = msg.pop(SENDER, None)
             if not self.right:
                 raise FieldError(_NO_SECOND_TABLE, field="right")
+            warn_of_http_error(ctx, msg)
             is_second = self.is_second(sender, msg)
             note_jumps(f"{ctx.id}/{is_second}", msg, jumps_of(sender, msg))
             pairs = pairing.add(msg, is_second=is_second, time_s=ctx.time())

@@ -9,6 +9,7 @@ from typing import Any, ClassVar
 
 from pydantic import Field
 
+from vgd_kernel.features.tables.http_errors import warn_of_http_error
 from vgd_kernel.features.tables.nodes._chart_rows import (
     express_code,
     figure_of,
@@ -214,6 +215,7 @@ class Plot(Node):
         async def of_table(msg: Message) -> Message | None:
             if "reset" in msg:
                 return None
+            warn_of_http_error(ctx, msg)
             value = self._table(paths.get(msg, path))
             if plain_rows(value) is not None and not (chart.summary or chart.kind == "auto"):
                 return show(msg, *figure_of(value, chart))
