@@ -4,6 +4,7 @@ import asyncio
 import json
 from itertools import count
 
+import pytest
 from patience import PATIENCE_S
 
 from vgd_kernel import Flow
@@ -12,6 +13,8 @@ from vgd_kernel.model import installed
 from vgd_kernel.services.inspection import choice_questions
 
 NUMBERS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < {}) "
+POSTGRESQL = pytest.param("postgresql", marks=pytest.mark.needs("postgresql"))
+MARIADB = pytest.param("mariadb", marks=pytest.mark.needs("mariadb"))
 _tables = count()
 
 

@@ -326,7 +326,13 @@ class DuckDriver:
             else quoted(name)
             for name, type in table.columns.items()
         )
-        self._connection.execute(f"{create} {target} AS FROM {SOURCE} SELECT {typed} LIMIT 0")
+        query = f"FROM {SOURCE} SELECT {typed} LIMIT 0"
+        if table.primary_key:  # CREATE TABLE AS takes no constraints
+            own_types = map(str, self._connection.sql(query).types)
+            keyed = table._replace(columns=dict(zip(table.columns, own_types, strict=True)))
+            self._connection.execute(f"{create} {target} ({keyed.definition})")
+        else:
+            self._connection.execute(f"{create} {target} AS {query}")
         stored = self._connection.sql(f"FROM {target} SELECT {table.names}").types
         types = dict(zip(table.columns, map(str, stored), strict=True))
         self._refuse_rounding(table, types)

@@ -96,6 +96,9 @@ def effects_of(sql: str, database: Database) -> Effects:
     if database.table:
         effects.written = {_logged(database.table.rpartition(".")[2])}
         effects.adds = database.if_exists == "append"
+        if database.if_exists == "upsert":
+            effects.updated |= effects.written
+            effects.alters = True
         if database.if_exists == "replace":
             effects.deleted |= effects.written
             effects.emptied |= effects.written

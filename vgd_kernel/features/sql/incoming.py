@@ -63,6 +63,8 @@ class Incoming(NamedTuple):
         nested_losses: Warnings by column, which apply if its nested values are used or stored.
         notes: The types that a new stored table would change.
         source_types: Maps column names to Arrow types; empty for rows, which declare none.
+        primary_key: The key columns of a table that is created for it.
+        destination: If it is staged for an upsert, the quoted table in which it will be stored.
     """
 
     name: str
@@ -76,12 +78,28 @@ class Incoming(NamedTuple):
     source_types: Mapping[str, str] = {}
     nested_losses: Mapping[str, Sequence[str]] = {}
     notes: Sequence[str] = ()
+    primary_key: Sequence[str] = ()
+    destination: str = ""
+
+    def cells(self, name: str) -> list[Any]:
+        at = list(self.columns).index(name)
+        if hasattr(self.data, "schema"):
+            return list(self.data[at].to_pylist())
+        return [row[at] for row in self.data]
+
+    def without(self, name: str) -> Incoming:
+        """Return the table without a column."""
+        at = list(self.columns).index(name)
+        columns = {each: type for each, type in self.columns.items() if each != name}
+        if hasattr(self.data, "schema"):
+            return self._replace(columns=columns, data=self.data.remove_column(at))
+        return self._replace(columns=columns, data=[row[:at] + row[at + 1 :] for row in self.data])
 
     def check_types(self, stored: Mapping[str, str], *, casts: bool = False) -> None:
         """Raise `SqlError` if the stored type of a column would change a code, number or date."""
         types = {name.lower(): type for name, type in stored.items()}
         is_arrow = hasattr(self.data, "schema")
-        for at, (name, own) in enumerate(self.columns.items()):
+        for name, own in self.columns.items():
             type = types.get(name.lower(), "")
             changes: Callable[[Any], object]
             if own == "TEXT" and NUMERIC.match(type):
@@ -98,7 +116,7 @@ class Incoming(NamedTuple):
                 effect, changes = "misread", lambda x: re.match(r"\s*\d\d?\D", str(x))
             else:
                 continue
-            for cell in self.data[at].to_pylist() if is_arrow else (row[at] for row in self.data):
+            for cell in self.cells(name):
                 if cell is not None and changes(cell):
                     advice = WIDEN if effect == "round" and own != "BIGINT" else _CONVERT
                     advice = _PARSE if effect == "misread" else advice
@@ -136,8 +154,14 @@ class Incoming(NamedTuple):
 
     @property
     def definition(self) -> str:
-        """The columns as ``CREATE TABLE`` takes them."""
-        return ", ".join(f"{quoted(name)} {type}" for name, type in self.columns.items())
+        """The columns and the key as ``CREATE TABLE`` takes them."""
+        columns = ", ".join(f"{quoted(name)} {type}" for name, type in self.columns.items())
+        return columns + self.key_clause()
+
+    def key_clause(self, dialect: str = "") -> str:
+        """Return what follows the columns in ``CREATE TABLE``."""
+        names = ", ".join(quoted(name, dialect) for name in self.primary_key)
+        return f", PRIMARY KEY ({names})" if names else ""
 
 
 @dataclass(frozen=True, slots=True)

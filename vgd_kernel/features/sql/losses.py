@@ -172,9 +172,10 @@ def _time_effects(cell: str, type: str, dialect: str) -> Iterator[str]:
         yield "drops nanoseconds. Round the times first, or store them as text"
     clock = dialect in ("duckdb", "postgresql") and TEMPORAL.match(type) and _CLOCK.search(cell)
     has_zone = "WITH TIME ZONE" in type or "TZ" in type
-    if clock and has_zone and not re.fullmatch("(?i)(Z|UTC|GMT)?[-+0:]*", clock[1] or ""):
+    has_offset = clock and not re.fullmatch("(?i)(Z|UTC|GMT)?[-+0:]*", clock[1] or "")
+    if has_offset and has_zone:
         yield _DROPS_ZONE
-    elif clock and clock[1] and not has_zone:
+    elif has_offset:
         yield _NO_ZONE if type != "DATE" else _NO_ZONE_OF_DAY
     elif clock and not clock[1] and has_zone:
         yield "assumes the session's time zone. Give the times their own zone first"

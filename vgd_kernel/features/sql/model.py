@@ -13,7 +13,7 @@ from vgd_kernel.toolkit.security.guard import Reach
 
 Engine = Literal["sqlite", "duckdb", "server"]
 Output = Literal["rows", "dataframe", "arrow"]
-IfExists = Literal["append", "replace", "fail"]
+IfExists = Literal["append", "replace", "fail", "upsert"]
 
 Purpose = Literal["passage", "question", "prompt"]
 """The use of a string: passages and questions are embedded, and a prompt is completed."""
@@ -75,6 +75,7 @@ class Database:
         exact_decimals: A DataFrame has `Decimal` objects even where floats show the same digits.
         zone: The time zone for the zoned columns of a DataFrame, if not the engine's.
         source_types: The names and Arrow types of the incoming columns.
+        key_columns: The columns by which an upsert finds the stored rows.
     """
 
     engine: Engine = "sqlite"
@@ -99,6 +100,12 @@ class Database:
     source_types: tuple[tuple[str, str], ...] = ()
     is_resumed: bool = False
     is_write_denied: bool = False
+    key_columns: Sequence[str] = ()
+
+    @property
+    def keeps_table(self) -> bool:
+        """Whether *Write to table* adds to a stored table, whose column types then apply."""
+        return self.if_exists in ("append", "upsert")
 
     def without_default_limits(self) -> Database:
         """Return the settings for a step that may take as long as it needs.

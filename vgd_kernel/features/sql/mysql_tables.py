@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from datetime import datetime, timedelta
-from itertools import islice
+from contextlib import suppress
+from datetime import UTC, datetime, timedelta
+from itertools import islice, product
 from typing import Any
 
 from vgd_kernel.features.sql.incoming import Incoming, clock_duration, quoted
@@ -14,6 +15,9 @@ _TYPES = {
     "TIMESTAMP": "DATETIME(6)", "TIMESTAMPTZ": "DATETIME(6)", "TIME": "TIME(6)",
     "INTERVAL": "TIME(6)", "BYTEA": "LONGBLOB",
 }  # fmt: skip
+
+_KEY_CHARACTERS = 700
+"""InnoDB's keys have at most 3,072 bytes, and a character takes four."""
 
 FIND_TABLE = """SELECT if(%(schema)s = '', table_name, concat(table_schema, '.', table_name))
     FROM information_schema.tables WHERE lower(table_name) = lower(%(table)s)
@@ -29,12 +33,25 @@ def write(cursor: Any, target: str, table: Incoming, create: str, rows: Iterator
     types = {quoted(name, "mysql"): _TYPES.get(x, x) for name, x in table.columns.items()}
     if "TEMPORARY" in create:
         types |= _text_types(cursor, table)
+    text_keys = [name for name in table.primary_key if table.columns[name] == "TEXT"]
+    for name in text_keys:  # a key cannot be MEDIUMTEXT
+        size = _KEY_CHARACTERS // len(text_keys)
+        types[quoted(name, "mysql")] = f"VARCHAR({size}) COLLATE utf8mb4_bin"
     if create:
-        cursor.execute(f"{create} {target} ({', '.join(map(' '.join, types.items()))})")
+        columns = ", ".join(map(" ".join, types.items()))
+        cursor.execute(f"{create} {target} ({columns}{table.key_clause('mysql')})")
     cursor.execute(f"SHOW COLUMNS FROM {target}")
-    table.check_types({row[0]: row[1].upper() for row in cursor.fetchall()}, casts=True)
+    stored = {row[0].lower(): row[1].upper() for row in cursor.fetchall()}
+    table.check_types(stored, casts=True)
+    text_times = [
+        at
+        for at, (name, type) in enumerate(table.columns.items())
+        if type == "TEXT" and stored.get(name.lower(), "").startswith(("DATETIME", "TIMESTAMP"))
+    ]
     insert = f"INSERT INTO {target} ({', '.join(types)})".replace("%", "%%")
     while chunk := list(map(_cells, islice(rows, 2000))):
+        for row, at in product(chunk, text_times):
+            row[at] = _without_offset(row[at])
         cursor.executemany(f"{insert} VALUES ({', '.join(['%s'] * len(types))})", chunk)
 
 
@@ -63,6 +80,14 @@ def _can_hold(collation: str, text: str) -> bool:
     if collation.startswith("latin1"):  # the server's latin1 is Windows-1252
         return text.encode("cp1252", "ignore").decode("cp1252") == text
     return collation.startswith("utf8mb4") or text.isascii()
+
+
+def _without_offset(text: str | None) -> str | datetime | None:
+    """Convert ISO text with an offset or Z, which MariaDB refuses, to UTC."""
+    with suppress(ValueError):  # the server judges any other text
+        if text and (moment := datetime.fromisoformat(text)).tzinfo:
+            return moment.astimezone(UTC).replace(tzinfo=None)
+    return text
 
 
 def _cells(row: Sequence[Any]) -> list[Any]:

@@ -1,6 +1,9 @@
 """The SQLAlchemy driver for database servers, such as PostgreSQL, MySQL and SQL Server.
 
-It also detects the result columns whose values change on their way into Python.
+SQLAlchemy provides URLs, the pool and the catalog for every server. PostgreSQL's statements go
+straight to psycopg, for speed and for COPY; `_cursor` makes its errors look like SQLAlchemy's.
+
+The module also detects the result columns whose values change on their way into Python.
 """
 
 from __future__ import annotations
@@ -146,6 +149,7 @@ class ServerDriver:
                 "postgresql://USER:PASSWORD@HOST/NAME."
             ) from None
         conceal(url.password or "")
+        # SQLAlchemy would default to psycopg2 and mysqlclient, which the sql extra does not install
         if url.drivername in ("postgres", "postgresql"):
             url = url.set(drivername="postgresql+psycopg")
         if url.drivername in ("mysql", "mariadb") and not importlib.util.find_spec("MySQLdb"):
@@ -186,6 +190,7 @@ class ServerDriver:
             connection.exec_driver_sql(_READ_ONLY[dialect])
         if dialect == "postgresql":  # holds even when this process is gone
             connection.exec_driver_sql(limit)
+        # ask now, because the connection is busy when `interrupt` needs its ID
         if dialect == "mysql":
             id = connection.exec_driver_sql("SELECT connection_id()").scalar_one()
             self._kill = f"KILL QUERY {id}"
@@ -264,6 +269,7 @@ class ServerDriver:
             isolation_level="AUTOCOMMIT"
         )
         text, parameters = self._bind(statement, values)
+        # `explain` needs them to say whether MySQL has committed halfway
         self._verbs.append(statement.verb)
         if self._database.dialect == "mssql":
             return self._execute_batch(text, parameters, most)
@@ -432,6 +438,7 @@ class ServerDriver:
     def in_zone(self, zone: str) -> Iterator[None]:
         """See `Driver`; after an error, the rollback restores the zone."""
         change = "SELECT set_config('TimeZone', %s, true)"
+        # PostgreSQL reads an offset as POSIX does, where east of Greenwich is negative
         posix = {"+": "UTC-", "-": "UTC+"}.get(zone[0], zone[0]) + zone[1:]
         with self._cursor() as cursor:
             before = cursor.execute("SHOW TimeZone").fetchone()
@@ -461,10 +468,12 @@ class ServerDriver:
             types = dict(cursor.execute(_COLUMN_TYPES, [target]).fetchall())
             table.check_types(types)
             table = table.with_times_of_day(types)
+            # COPY gets quoted names, so they must have the case of the stored columns
             stored = {name.lower(): name for name in types}
             others = (name for name in table.columns if name not in types)
             table = table.renamed({name: stored.get(name.lower(), name) for name in others})
             integers = [at for at, name in enumerate(table.columns) if types.get(name) in _INTEGERS]
+            # a list arrives as JSON text, which an array column does not take
             lists = (types.get(x, "") if own == "JSON" else "" for x, own in table.columns.items())
             arrays = [at for at, to in enumerate(lists) if "[]" in to and to != "bytea[]"]
             with cursor.copy(f"COPY {target} ({table.names}) FROM STDIN") as copy:
@@ -477,6 +486,7 @@ class ServerDriver:
                     copy.write_row(row)
 
     def _in_time(self, rows: Iterable[Any]) -> Iterator[Any]:
+        """Yield rows until the deadline; the server's timeout starts anew with each statement."""
         for row in rows:
             if self._is_late():
                 raise too_slow(self._database.timeout_s)
@@ -505,9 +515,11 @@ class ServerDriver:
                 if commit:
                     connection.commit()
                     if self._engine.driver == "psycopg" and not connection.get_execution_options():
+                        # keep it out of the pool, whose ping would cost each message a round trip
                         self._idle = connection
                         closing.pop_all()
                 elif self._temporary:
+                    # only the end of the connection is sure to drop MySQL's temporary tables
                     self._temporary.clear()
                     connection.invalidate()
 
@@ -566,6 +578,7 @@ class ServerDriver:
                 text += " If the statement is large, check max_allowed_packet."
             return SqlError(f"The connection to {address} was lost: {text}", "sql-unreachable")
         code = next(iter(getattr(error.orig, "args", ())), None)
+        # a server that refuses the login is up, so the circuit breaker must not count it
         is_refusal = "FATAL" in text or code in _MYSQL_REFUSALS
         return SqlError(
             f"Could not connect to {address}: {text.rstrip('.')}. Check the server and the URL.",
@@ -630,6 +643,7 @@ def _with_names(query: str, names: frozenset[str]) -> str:
 
 @lru_cache(64)
 def _escaped(statement: Statement) -> Statement:
+    """Escape the colons that are no placeholders, since SQLAlchemy parses the text again."""
     return replace(statement, pieces=tuple(x.replace(":", r"\:") for x in statement.pieces))
 
 

@@ -29,6 +29,7 @@ from vgd_kernel.features.sql.statements import (
     summed_columns,
     unquoted,
 )
+from vgd_kernel.features.sql.upsert import Upsert
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.toolkit.python.libraries import import_failure
 
@@ -467,6 +468,10 @@ class Session:
                 existing = ".".join(quoted(part, dialect) for part in stored.split("."))
                 self._execute(f"DELETE FROM {existing}")  # noqa: S608 - the name is quoted
             return Fetched()
+        if if_exists == "upsert":
+            upsert = Upsert(self._driver, dialect, target, self.database.key_columns)
+            warnings += upsert.write(table, is_new=is_new)
+            return Fetched(changed=len(table.data), warnings=set(warnings), notes=notes)
         if if_exists == "replace":
             if hasattr(self._driver, "check_unreferenced"):  # other engines refuse the DROP
                 self._driver.check_unreferenced(name)

@@ -283,7 +283,8 @@ class SqliteDriver:
         self._refused = ""
         self._rewritten.clear()
         self._connection.execute(f"{create} {target} ({table.definition})")
-        query = f"SELECT * FROM {target}"  # noqa: S608 - quoted
+        destination = table.destination or target  # its types and its time format apply
+        query = f"SELECT * FROM {destination}"  # noqa: S608 - quoted
         stored = apsw.ext.query_info(self._connection, query).description
         types = {name.lower(): (type or "").upper() for name, type in stored}
         table.check_types(types)
@@ -292,8 +293,14 @@ class SqliteDriver:
         insert = f"INSERT INTO {target} ({table.names}) VALUES ({marks})"  # noqa: S608 - quoted
         columns = enumerate(table.columns.items())
         times = {at: quoted(name) for at, (name, type) in columns if TEMPORAL.match(type)}
+        if table.destination:  # a key must match, however the API or the file spells its time
+            for at, (name, type) in enumerate(table.columns.items()):
+                if type == "TEXT" and TEMPORAL.match(types[name.lower()]):
+                    times[at] = quoted(name)
         try:
-            rows, warnings = with_stored_time_format(table.data, self._connection, target, times)
+            rows, warnings = with_stored_time_format(
+                table.data, self._connection, destination, times
+            )
         except ValueError as error:
             raise SqlError(f"Could not append: {error}.") from None
         if not target.startswith("temp."):

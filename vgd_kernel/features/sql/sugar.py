@@ -2,4 +2,8 @@
 
 from vgd_kernel.toolkit.builder.parameters import Sugar
 
-SUGAR = {"sql": Sugar(data_name=lambda node, source: f"{source or 'query'} result")}
+SUGAR = {
+    "sql": Sugar(
+        names={"keys": "keys"}, data_name=lambda node, source: f"{source or 'query'} result"
+    )
+}

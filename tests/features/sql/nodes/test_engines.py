@@ -12,10 +12,9 @@ import pandas as pd
 import psycopg
 import pyarrow as pa
 import pytest
-from mariadb_server import mariadb
 from postgres_server import PASSWORD
 from pyarrow import parquet
-from sql_nodes import NUMBERS, Desk, call, send_all
+from sql_nodes import MARIADB, NUMBERS, POSTGRESQL, call, send_all
 from typed_tables import changed_columns, typed_table
 from waiting import wait_until
 
@@ -40,28 +39,9 @@ from vgd_kernel.toolkit.runtime.append_log import store
 
 pytestmark = pytest.mark.integration
 
-POSTGRESQL = pytest.param("postgresql", marks=pytest.mark.needs("postgresql"))
-MARIADB = pytest.param("mariadb", marks=pytest.mark.needs("mariadb"))
-
 
 def only(*engines):
     return pytest.mark.parametrize("desk", engines, indirect=True)
-
-
-@pytest.fixture(scope="module")
-def mariadb_url():
-    with mariadb() as url:
-        yield url
-
-
-@pytest.fixture(params=["sqlite", "duckdb", POSTGRESQL, MARIADB])
-def desk(request, stack):
-    if fixture := {"postgresql": "url", "mariadb": "mariadb_url"}.get(request.param):
-        desk = Desk(stack, engine="server", credentials={"url": request.getfixturevalue(fixture)})
-    else:
-        desk = Desk(stack, engine=request.param, file="plant.db")
-    desk.engine = request.param
-    return desk
 
 
 def outcome(desk, query, payload=None, **config):

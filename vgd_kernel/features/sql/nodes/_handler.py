@@ -198,7 +198,7 @@ class Handler:
     async def _losses(self, values: Sequence[Arguments], schema: int) -> list[str]:
         """Return the warnings about the values that *Write to table* has changed."""
         database = self._database
-        if schema != self._schema or database.if_exists != "append":
+        if schema != self._schema or not database.keeps_table:
             self._schema = schema
             with contextlib.suppress(VgdError):  # the rows are committed
                 tables = await stored_types(self._connection)

@@ -25,7 +25,13 @@ from vgd_kernel.features.sql.model import Arguments, Connection, Database, Resul
 from vgd_kernel.features.sql.nodes._empty_tables import incomplete_tables, with_columns
 from vgd_kernel.features.sql.statements import parse_script, words_of
 from vgd_kernel.features.sql.syntax import tree_of, why_unparsed
-from vgd_kernel.features.tables.empty_lists import is_blank, is_from_sql_change, is_named
+from vgd_kernel.features.tables.empty_lists import (
+    is_blank,
+    is_from_sql_change,
+    is_named,
+    lacks_columns,
+)
+from vgd_kernel.features.tables.http_errors import http_error_warnings
 from vgd_kernel.features.tables.nodes._frames import table_payload
 from vgd_kernel.features.tables.stray_text import numeric_text_columns, with_numbers
 from vgd_kernel.model import Context, Message
@@ -62,7 +68,7 @@ async def typed_payload(
             frame = frame.astype({name: "string" for name in empty if str(name).lower() in texts})
         if not (names := await asyncio.to_thread(numeric_text_columns, frame)):
             return frame
-        is_stored = database.if_exists == "append" if database.table else "into" in words
+        is_stored = database.keeps_table if database.table else "into" in words
         tables = await stored_types(connection) if is_stored else {}
         needed, is_certain = await asyncio.to_thread(_used_as_numbers, frame, sql, database, tables)
         for name in names:
@@ -75,15 +81,20 @@ async def typed_payload(
         return await with_numbers(ctx, msg, frame, [x for x in names if x.lower() in needed])
 
     payload = table_payload(msg)
+    if database.table or "payload" in words:
+        for text in http_error_warnings(msg):
+            warn(text)
     if database.table:
+        if database.if_exists == "upsert" and lacks_columns(payload):
+            return []  # even its keys may be unknown
         is_empty_list = is_blank(payload) or is_named(payload)
-        if database.if_exists != "append" and is_empty_list and is_from_sql_change(ctx, msg):
+        if not database.keeps_table and is_empty_list and is_from_sql_change(ctx, msg):
             raise SqlError(_NO_RESULT)
         untyped = _untyped_columns(payload)
         is_untyped = is_named(payload) or _is_untyped_query(msg, payload, untyped)
-        if database.if_exists == "append" and is_untyped:
+        if database.keeps_table and is_untyped:
             return []  # the first rows will create the table, with their types
-        if database.if_exists == "append" or (untyped and not len(payload)):
+        if database.keeps_table or (untyped and not len(payload)):
             await _warn_of_untyped(ctx, payload, untyped, database, connection)
     elif payload is not msg.get("payload"):
         is_queried = "payload" in parse_script(sql, database.dialect).sources
@@ -227,7 +238,7 @@ async def _warn_of_untyped(
 ) -> None:
     """Warn if a column of a new table gets its type although the first rows have no value there."""
     table, stored = database.table, set[str]()
-    if empty and database.if_exists == "append":
+    if empty and database.keeps_table:
         stored = {each["name"].lower() for each in await connection.tables()}
     if not stored.isdisjoint((table.lower(), table.lower().split(".")[-1])):
         return  # the table exists, so its columns have types

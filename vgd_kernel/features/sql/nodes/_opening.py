@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from vgd_kernel.features.sql.model import AskModel, Connection, Database, Databases
+from vgd_kernel.features.sql.nodes._access import all_statements, data_files, writes
 from vgd_kernel.features.sql.syntax import tree_of
 from vgd_kernel.model.node import FindService
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
@@ -35,14 +36,14 @@ def guarded(node: Sql, database: Database, policy: Policy, service: FindService)
     if not guard.is_active or database.engine == "server":
         return database
     if database.file and not policy.allows_type("sql"):
-        guard.check_path(database.file, write=node.writes())
+        guard.check_path(database.file, write=writes(node))
         database = replace(database, is_file_granted=True)
         if not guard.allows_path(database.file, write=True):
             database = replace(database, read_only=True, is_write_denied=True)
     if database.engine != "duckdb":
         return database
-    names = node.data_files()
-    for statement in node.all_statements():
+    names = data_files(node)
+    for statement in all_statements(node):
         strings = [name for name, _ in quoted_paths(statement.text)]
         if strings and tree_of(statement, "duckdb") is None:  # any of them may name a file
             names += strings

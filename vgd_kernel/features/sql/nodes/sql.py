@@ -7,13 +7,14 @@ from typing import ClassVar, Literal, Self
 
 from pydantic import Field
 
-from vgd_kernel.features.sql.effects import created_kind, files_read, needs_write_access
 from vgd_kernel.features.sql.incoming import is_table
 from vgd_kernel.features.sql.model import Database, Engine, IfExists, Output
+from vgd_kernel.features.sql.nodes._access import database_file, reach_of
 from vgd_kernel.features.sql.nodes._batches import MAX_MESSAGES
+from vgd_kernel.features.sql.nodes._form import FORM
 from vgd_kernel.features.sql.nodes._handler import Handler
 from vgd_kernel.features.sql.nodes._preview import form_preview
-from vgd_kernel.features.sql.statements import Script, Statement, parse_script
+from vgd_kernel.features.sql.statements import Script, parse_script
 from vgd_kernel.model import (
     Context,
     Label,
@@ -27,15 +28,14 @@ from vgd_kernel.model import (
 )
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.model.fields import checked
-from vgd_kernel.model.form import Browse, hint
+from vgd_kernel.model.form import Browse
 from vgd_kernel.model.node import FindService
 from vgd_kernel.toolkit.python.code_analysis import quoted_paths
-from vgd_kernel.toolkit.runtime.folders import Input, inputs_named
+from vgd_kernel.toolkit.runtime.folders import Input
 from vgd_kernel.toolkit.security.confinement import Policy, sandbox_field
 from vgd_kernel.toolkit.security.credentials import NodeWithCredentials
 from vgd_kernel.toolkit.security.guard import Reach
 
-_EMBEDDED = {"engine": ["sqlite", "duckdb"]}
 _DEFAULT_QUERY = "SELECT 1 AS one"
 
 
@@ -58,6 +58,9 @@ class Sql(NodeWithCredentials):
     **Input tables**. Further steps may follow such a node. A name that a stored table also has is
     an error. **Write to table** stores the payload in bulk instead of running SQL, and creates the
     table if needed. Both work in SQLite, DuckDB, PostgreSQL, MariaDB and MySQL.
+
+    An **upsert** updates the stored rows that match in the **Key columns**, and adds the others. A
+    new table gets them as its primary key. Empty or repeated keys are an error.
 
     **Several inputs**: SQL without placeholders and incoming tables treats its wires as
     dependencies, unless the flow listens or repeats. It runs once, after all its inputs have
@@ -132,80 +135,10 @@ class Sql(NodeWithCredentials):
             "db reader",
             "db writer",
             "db query",
+            "upsert",
         ),
         best_for=("database",),
-        form={
-            "engine": hint(
-                labels={
-                    "sqlite": "SQLite",
-                    "duckdb": "DuckDB",
-                    "server": "Server (URL under Credentials)",
-                }
-            ),
-            "file": hint(
-                description="Leave empty for an in-memory database that only this node uses.",
-                when=_EMBEDDED,
-            ),
-            "query": hint(
-                description=(
-                    "Use :name or ? as placeholders. Values come from msg.params or the payload. "
-                    "It is not used if Write to table is set, under Tables."
-                )
-            ),
-            "sample": hint(widget="database", description='JSON, such as {"id": 7}.'),
-            "output": hint(
-                labels={
-                    "rows": "A list of rows",
-                    "dataframe": "A DataFrame",
-                    "arrow": "An Arrow table",
-                }
-            ),
-            "exact_decimals": hint(
-                description="Decimal objects instead of floats.", when={"output": ["dataframe"]}
-            ),
-            "read_only": hint(),
-            "tables": hint(
-                description="Names of the nodes to wait for, such as: orders, customers.",
-                section="Tables",
-            ),
-            "table": hint(
-                description="Stores the payload instead of running SQL.", section="Tables"
-            ),
-            "if_exists": hint(
-                labels={
-                    "append": "Append the rows",
-                    "replace": "Replace the table",
-                    "fail": "Fail",
-                },
-                section="Tables",
-            ),
-            "setup": hint(description="Runs once, before the first message.", section="Setup"),
-            "transaction": hint(
-                labels={
-                    "message": "One message",
-                    "batch": "A batch of messages",
-                    "sequence": "A sequence (from split or batch)",
-                },
-                section="Transactions",
-            ),
-            "exactly_once": hint(
-                description="Skips messages whose ID has already been written.",
-                section="Transactions",
-            ),
-            "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
-            "wait_s": hint(
-                when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True
-            ),
-            "max_rows": hint(section="Limits", half=True),
-            "timeout_s": hint(section="Limits", half=True),
-            "sandbox": hint(section="Limits"),
-            "embeddings": hint(
-                description="Used by embed() and similar(). Default: all-MiniLM-L6-v2.",
-                when=_EMBEDDED,
-                section="Models",
-            ),
-            "model": hint(description="Used by complete().", when=_EMBEDDED, section="Models"),
-        },
+        form=FORM,
         browse={"file": Browse("new")},
     )
     credential_fields: ClassVar[Mapping[str, Literal["text", "password"]]] = {"url": "password"}
@@ -234,6 +167,7 @@ class Sql(NodeWithCredentials):
     table: str = text_field(title="Write to table")
     if_exists: IfExists = Field(default="append", title="If the table exists")
     exact_decimals: bool = Field(default=False, title="Exact decimals")
+    key_columns: list[str] = Field(default=[], alias="keys", title="Key columns")
 
     @property
     def matches_ids(self) -> bool:  # type: ignore[override]  # it depends on a field
@@ -279,6 +213,8 @@ class Sql(NodeWithCredentials):
             raise ValueError("Write to table without SQL, Input tables or Read-only")
         if self.if_exists != "append" and not self.table:
             raise ValueError("a name in Write to table, because If the table exists is set")
+        if self.if_exists == "upsert" and not any(self.key_columns):
+            raise ValueError('keys: An upsert needs key columns, such as keys=["id"].')
         return self
 
     @checked
@@ -308,6 +244,7 @@ class Sql(NodeWithCredentials):
             url=self._credentials["url"].strip() if self.engine == "server" else "",
             table=self.table,
             if_exists=self.if_exists,
+            key_columns=tuple(filter(None, self.key_columns)),
             exact_decimals=self.exact_decimals,
             **self.model_dump(
                 include={"engine", "setup", "read_only", "max_rows", "timeout_s", "output"}
@@ -323,39 +260,10 @@ class Sql(NodeWithCredentials):
         return [await form_preview(self, field, service)]
 
     def input_files(self) -> Iterable[Input]:
-        if not (file := self.database().file):
-            return ()
-        kinds = {created_kind(each, self.engine) for each in self.all_statements()}
-        is_own = not self.read_only and (self.table or kinds & {"table", "virtual"})
-        return inputs_named(file, access="append" if is_own else "read")
+        return database_file(self)
 
     def reach(self) -> Reach:
-        """Return the server, or the database file and the data files that DuckDB reads."""
-        database = self.database()
-        if self.engine == "server":
-            return database.server_reach()
-        own = [database.file] if database.file else []
-        if self.writes():
-            return Reach(read=self.data_files(), write=own)
-        return Reach(read=own + self.data_files())
-
-    def writes(self) -> bool:
-        """Return whether it needs to change its embedded database."""
-        if self.read_only:
-            return False
-        statements = self.all_statements()
-        return bool(self.table) or any(needs_write_access(x, self.engine) for x in statements)
-
-    def all_statements(self) -> list[Statement]:
-        """Return the statements of the setup and the query, for an embedded database."""
-        scripts = (parse_script(sql, self.engine) for sql in (self.setup, self.statements()))
-        return [statement for script in scripts for statement in script.statements]
-
-    def data_files(self) -> list[str]:
-        """Return the files that its SQL names for DuckDB's readers."""
-        if self.engine != "duckdb":
-            return []
-        return [name for statement in self.all_statements() for name in files_read(statement)]
+        return reach_of(self)
 
     def runs_file_code(self) -> bool:
         """Return whether the query names a file."""
@@ -363,5 +271,6 @@ class Sql(NodeWithCredentials):
 
     def start(self, ctx: Context) -> Receive:
         """Return the handler; the first message opens the database."""
+        # a message is in progress until its commit, so one batch must fill while another commits
         at_once = {"message": 1, "batch": 2 * self.batch_size, "sequence": 2 * MAX_MESSAGES}
         return ctx.parallel(Handler(self, ctx).receive, at_once=at_once[self.transaction])

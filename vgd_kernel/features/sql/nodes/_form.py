@@ -1,0 +1,80 @@
+"""The layout and the help texts of the sql node's form."""
+
+from vgd_kernel.model.form import Form, hint
+
+_EMBEDDED = {"engine": ["sqlite", "duckdb"]}
+
+FORM: Form = {
+    "engine": hint(
+        labels={
+            "sqlite": "SQLite",
+            "duckdb": "DuckDB",
+            "server": "Server (URL under Credentials)",
+        }
+    ),
+    "file": hint(
+        description="Leave empty for an in-memory database that only this node uses.",
+        when=_EMBEDDED,
+    ),
+    "query": hint(
+        description=(
+            "Use :name or ? as placeholders. Values come from msg.params or the payload. "
+            "It is not used if Write to table is set, under Tables."
+        )
+    ),
+    "sample": hint(widget="database", description='JSON, such as {"id": 7}.'),
+    "output": hint(
+        labels={
+            "rows": "A list of rows",
+            "dataframe": "A DataFrame",
+            "arrow": "An Arrow table",
+        }
+    ),
+    "exact_decimals": hint(
+        description="Decimal objects instead of floats.", when={"output": ["dataframe"]}
+    ),
+    "read_only": hint(),
+    "tables": hint(
+        description="Names of the nodes to wait for, such as: orders, customers.",
+        section="Tables",
+    ),
+    "table": hint(description="Stores the payload instead of running SQL.", section="Tables"),
+    "if_exists": hint(
+        labels={
+            "append": "Append the rows",
+            "upsert": "Update rows by key, and add the others",
+            "replace": "Replace the table",
+            "fail": "Fail",
+        },
+        section="Tables",
+    ),
+    "keys": hint(
+        description="The columns that identify a row, such as id.",
+        when={"if_exists": ["upsert"]},
+        section="Tables",
+    ),
+    "setup": hint(description="Runs once, before the first message.", section="Setup"),
+    "transaction": hint(
+        labels={
+            "message": "One message",
+            "batch": "A batch of messages",
+            "sequence": "A sequence (from split or batch)",
+        },
+        section="Transactions",
+    ),
+    "exactly_once": hint(
+        description="Skips messages whose ID has already been written.",
+        section="Transactions",
+    ),
+    "batch_size": hint(when={"transaction": ["batch"]}, section="Transactions", half=True),
+    "wait_s": hint(when={"transaction": ["batch", "sequence"]}, section="Transactions", half=True),
+    "max_rows": hint(section="Limits", half=True),
+    "timeout_s": hint(section="Limits", half=True),
+    "sandbox": hint(section="Limits"),
+    "embeddings": hint(
+        description="Used by embed() and similar(). Default: all-MiniLM-L6-v2.",
+        when=_EMBEDDED,
+        section="Models",
+    ),
+    "model": hint(description="Used by complete().", when=_EMBEDDED, section="Models"),
+}
