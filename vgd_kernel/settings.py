@@ -49,6 +49,7 @@ PROCESS_VARIABLES = {
     "VGD_RETRY_OF": "ID of the run that a retry from a node continues. Set by the job.",
     "VGD_FILLS": "IDs of the failed runs for the same past due time. Set by the job.",
     "VGD_NEW_RUN": "Present if a run may append other rows than those runs did. Set by the job.",
+    "VGD_WATERMARKS": "File with the watermarks of a job's incremental loads. Set by the job.",
     "VGD_APPENDS": "File that lists the rows that a job's run has appended. Set by the job.",
     "VGD_RUN_FOLDER": "Folder of a job's run, for its notebook's output files. Set by the job.",
     "VGD_NOTEBOOK_SECRETS": "Named secrets of a notebook that runs on a worker. Set by the job.",

@@ -74,6 +74,10 @@ from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.toolkit.runtime.step_progress import StepProgress
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS_VARIABLE,
+    WatermarkLog,
+)
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
 from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.toolkit.units.times import Duration, to_seconds
@@ -220,6 +224,9 @@ class LiveRun(ExtendedRun):
         appends = AppendLog(memory.writes, is_repeat=memory.continued_s is not None)
         if job_log := whole_environment().get(APPENDS_VARIABLE):  # its cells may do anything
             appends = AppendLog.of_job(Path(job_log), is_strict=False, is_nested=True)
+        if watermarks := whole_environment().get(WATERMARKS_VARIABLE):
+            log = WatermarkLog(Path(watermarks), is_partial=part is not None)
+            services = {WatermarkLog: log, **(services or {})}
         snapshot = state if isinstance(state, Mapping) else None
         path = None if state is None or isinstance(state, Mapping) else Path(state).resolve()
         options = RunOptions(

@@ -121,7 +121,7 @@ _ACTIONS = {
     "promotion": "promoted", "questions": "asked", "resume": "resumed", "retry": "retried",
     "rollback": "rolled back", "forget": "device removed", "restart": "restarted",
     "runs": "ran", "scale": "scaled", "start": "started", "stop": "stopped", "undo": "undone",
-    "clear-context": "cleared the context of",
+    "clear-context": "cleared the context of", "reset-watermarks": "reset the watermarks of",
 }  # fmt: skip
 """Actions by the last path segment."""
 

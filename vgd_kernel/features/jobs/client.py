@@ -100,6 +100,10 @@ class JobCalls(BaseClient):
         """Resume a paused job."""
         return self._call("POST", url_path("jobs", id, "resume"))
 
+    def reset_watermarks(self, id: str) -> Json:
+        """Make a job's next run load all records again."""
+        return self._call("POST", url_path("jobs", id, "reset-watermarks"))
+
     def job_form(self, target: str) -> Json:
         """Return ``{target, kind, parameters}`` of a notebook or a flow that a job could run."""
         return self._call("GET", "jobs/form", params={"target": target})

@@ -16,10 +16,15 @@ from vgd_kernel.features.jobs.run_queue import QueuedRun, RunQueue
 from vgd_kernel.features.jobs.running.parameters import failure_of
 from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.features.jobs.store.runs import RunTable
+from vgd_kernel.features.jobs.store.watermarks import WatermarkTable
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import UnwritableError
 from vgd_kernel.system.tasks import wait_for_event
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS,
+    WatermarkLog,
+)
 
 T = TypeVar("T")
 
@@ -236,7 +241,7 @@ class Execution:
             update={"state": "running", "started": now, "error": "", "folder": folder}
         )
         await self.write(partial(self._store[RunTable].save, run))
-        task = asyncio.get_running_loop().create_task(self._launcher.call(job, run, resumes, fills))
+        task = asyncio.get_running_loop().create_task(self._call(job, run, resumes, fills))
         self._active[run.id] = task
         if self._closing.is_set() or run.id in self._cancelled:
             task.cancel()
@@ -260,6 +265,17 @@ class Execution:
         else:
             await self._ended(run, "succeeded", **task.result())
         return None
+
+    async def _call(
+        self, job: Job, run: JobRun, resumes: str, fills: Sequence[str]
+    ) -> dict[str, Any]:
+        """Run the target from the job's watermarks, and return the facts for `_ended`."""
+        folder = self._launcher.root / run.folder
+        await asyncio.to_thread(self._store[WatermarkTable].begin_attempt, job, folder)
+        facts = await self._launcher.call(job, run, resumes, fills)
+        watermarks = await asyncio.to_thread(WatermarkLog(folder / WATERMARKS).read)
+        warning = " ".join([facts["warning"], *watermarks.warnings()]).strip()
+        return facts | {"watermarks": watermarks, "warning": warning}
 
     async def _follow(self, task: asyncio.Task[dict[str, Any]]) -> bool:
         """Wait for a run; return whether it was stopped because leadership was lost."""
@@ -310,6 +326,7 @@ class Execution:
 
     async def _ended(self, run: JobRun, state: RunState, **facts: Any) -> None:
         unmasked = facts.pop("unmasked", {})
+        watermarks = facts.pop("watermarks", None)
         run = run.model_copy(update={"state": state, "finished": self._clock(), **facts})
         row = await asyncio.to_thread(self._store[JobTable].get, run.job)
         if row is not None:
@@ -321,9 +338,8 @@ class Execution:
             )
             before = await asyncio.to_thread(self._store[RunTable].last_end, job.id)
             pending = notices(job, run, before)
-            end = partial(
-                self._store[RunTable].end, run, job.keep, [r for _, r in following], pending
-            )
+            next_runs = [each for _, each in following]
+            end = partial(self._store[RunTable].end, run, job.keep, next_runs, pending, watermarks)
             dropped = await self.write(end)
             for other, each in following:
                 self.add(other, [each])

@@ -22,6 +22,9 @@ from vgd_kernel.model.document.history_limits import HistoryLimits, history_limi
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.toolkit.runtime.append_log import WARNINGS
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS,
+)
 
 MAX_JOB_BYTES = 1_000_000_000
 """The size of all histories of a job. The oldest are deleted first; the newest always stays."""
@@ -104,7 +107,8 @@ def prepare_retry(root: Path, failed: JobRun, history: Path, folder: str) -> Non
         FlowError: They cannot be copied.
     """
     old, new = root / failed.folder, root / folder
-    files = [old / RESULTS, old / WARNINGS, *(root / file for file in failed.files)]
+    files = [old / RESULTS, old / WARNINGS, old / WATERMARKS]
+    files += [root / file for file in failed.files]
     try:
         shutil.copytree(history, new / HISTORY / RETRIED, symlinks=True)
         for file in files:

@@ -196,6 +196,17 @@ paths:
         "200": {$ref: "#/components/responses/Job"}
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/reset-watermarks:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    post:
+      summary: Reset a job's watermarks, so that its next run loads all records again.
+      operationId: resetWatermarks
+      x-permission: jobs:change
+      responses:
+        "200": {$ref: "#/components/responses/Job"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/approval:
     parameters:
       - {$ref: "#/components/parameters/id"}
@@ -683,6 +694,17 @@ components:
         when: {type: string, description: A human-readable schedule.}
         problem: {type: string, description: "The reason that it cannot run, such as a missing file. Empty if its file exists."}
         unapproved: {type: array, items: {type: string}, description: Code files that changed after approval. Omitted if there are none.}
+        watermarks:
+          type: array
+          description: How far its incremental loads have read, the latest 20. Omitted if there are none.
+          items:
+            type: object
+            required: [step, column, value]
+            additionalProperties: false
+            properties:
+              step: {type: string}
+              column: {type: string}
+              value: {type: string}
         next_run: {type: [number, "null"], description: Seconds since the epoch.}
         watches: {type: string, description: "After a change, the absolute pattern of a file trigger."}
         warnings: &warnings

@@ -151,7 +151,11 @@ def count_coming(jobs: Iterable[Job], begin: float, end: float) -> int:
 
 
 def describe(
-    row: DueJob, last: JobRun | None, problem: str = "", unapproved: Iterable[str] = ()
+    row: DueJob,
+    last: JobRun | None,
+    problem: str = "",
+    unapproved: Iterable[str] = (),
+    watermarks: list[dict[str, str]] | None = None,
 ) -> dict[str, Any]:
     """Return a job as JSON, with its next due time, its last run, and why it cannot run."""
     return {
@@ -159,6 +163,7 @@ def describe(
         "when": in_words(row.job.trigger),
         "problem": problem,
         **({"unapproved": list(unapproved)} if unapproved else {}),
+        **({"watermarks": watermarks} if watermarks else {}),
         "next_run": row.due,
         "last_run": None if last is None else last.model_dump(mode="json"),
     }

@@ -37,6 +37,7 @@ from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobFileTable, JobTable
 from vgd_kernel.features.jobs.store.runs import NoticeTable, RunTable
+from vgd_kernel.features.jobs.store.watermarks import WatermarkTable
 from vgd_kernel.features.jobs.timetable import due_text, next_due, read_time
 from vgd_kernel.features.jobs.topics import Topics
 from vgd_kernel.features.jobs.validation import JobValidator, in_its_zone, read_job
@@ -197,6 +198,10 @@ class Schedule:
             await asyncio.to_thread(self._store[JobTable].put, job, due=due)
             await self._jobs_changed()
 
+    async def reset_watermarks(self, id: str) -> None:
+        """Make a job's next run load all records again."""
+        await asyncio.to_thread(self._store[WatermarkTable].reset, (await self.get(id)).id)
+
     async def follow_move(self, move: Move) -> None:
         """Update the paths that jobs and their runs hold after a file or folder has moved."""
         await asyncio.to_thread(move_jobs, self._store, move, self._validator.root)
@@ -269,7 +274,8 @@ class Schedule:
         problem = await asyncio.to_thread(self._validator.problem, row.job.target)
         last = await asyncio.to_thread(self._store[RunTable].last_of, id)
         unapproved = await asyncio.to_thread(self.approvals.unapproved)
-        return describe(row, last, problem, unapproved.get(id, ()))
+        watermarks = await asyncio.to_thread(self._store[WatermarkTable].shown)
+        return describe(row, last, problem, unapproved.get(id, ()), watermarks.get(id))
 
     async def describe_all(self) -> str:
         """Return all jobs as the text of a JSON array, oldest first.
@@ -288,10 +294,15 @@ class Schedule:
         last = self._store[RunTable].last()
         rows = self._store[JobTable].all()
         problems = {target: check(target) for target in {row.job.target for row in rows}}
+        watermarks = self._store[WatermarkTable].shown()
         text = json.dumps(
             [
                 describe(
-                    r, last.get(r.job.id), problems[r.job.target], unapproved.get(r.job.id, ())
+                    r,
+                    last.get(r.job.id),
+                    problems[r.job.target],
+                    unapproved.get(r.job.id, ()),
+                    watermarks.get(r.job.id),
                 )
                 for r in rows
             ]
@@ -372,6 +383,13 @@ class Schedule:
 
         ``history`` is the folder with the stored run of its flow.
         """
+        folder = self._validator.root / failed.folder
+        if await asyncio.to_thread(self._store[WatermarkTable].has_moved_since, job.id, folder):
+            text = (
+                "The job's watermark has changed since this run, so its stored records could "
+                "overwrite newer ones. Start a new run, which loads whatever is missing."
+            )
+            raise FieldError(("run", text))
         same = {"job", "due_time", "due_parameter", "parameters"}
         run = JobRun(
             id=_new_id(), scheduled=self._clock(), cause=cause, retry_of=failed.id,

@@ -243,6 +243,17 @@ MIGRATIONS: tuple[str, ...] = (
     # 0: stored by a release that left secret parameters in it; see `move_secrets`
     "ALTER TABLE scheduled_job ADD COLUMN secretless INTEGER NOT NULL DEFAULT 0",
     "CREATE TABLE released_value (digest TEXT PRIMARY KEY) STRICT",
+    """
+    CREATE TABLE job_watermark (
+        job TEXT NOT NULL REFERENCES scheduled_job (id) ON DELETE CASCADE,
+        source TEXT NOT NULL,
+        step TEXT NOT NULL,
+        field TEXT NOT NULL,
+        value TEXT NOT NULL,
+        seen TEXT NOT NULL,
+        PRIMARY KEY (job, source)
+    ) STRICT
+    """,
 )
 """One script per schema version; released ones are never changed, only followed by others."""
 

@@ -47,6 +47,10 @@ from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 from vgd_kernel.toolkit.llm.tools import shortened
 from vgd_kernel.toolkit.python.environment import PythonEnvironments
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, add_warning
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS_VARIABLE,
+    WatermarkLog,
+)
 from vgd_kernel.toolkit.security.confinement import Policy
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged
@@ -111,6 +115,8 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         services[EndsWhenIdle] = EndsWhenIdle()
     is_new = NEW_RUN_VARIABLE in whole_environment()
     services[AppendLog] = AppendLog.of_job(folder / APPENDS, is_strict=not is_new)
+    if watermarks := whole_environment().get(WATERMARKS_VARIABLE):
+        services[WatermarkLog] = WatermarkLog(Path(watermarks))
     if "bundle" in task:
         from vgd_kernel.features.jobs.running.environments import fixed_environment
 

@@ -241,6 +241,10 @@ class BaseJob:
         """Resume a paused job."""
         self._server().resume_job(self.id)
 
+    def reset_watermarks(self) -> None:
+        """Forget how far the job's incremental loads have read, so that they load everything."""
+        self._server().reset_watermarks(self.id)
+
     def remove(self) -> None:
         """Delete the job and its run history. Executed notebooks stay on disk."""
         self._server().remove_job(self.id)
@@ -269,6 +273,9 @@ class BaseJob:
                 "schedule": trigger_text(status["trigger"]),
                 "parameters": ", ".join(f"{k} = {v!r}" for k, v in status["parameters"].items()),
                 "next run": _moment(status["next_run"]),
+                "loaded up to": ", ".join(
+                    f"{each['column']} = {each['value']}" for each in status.get("watermarks", ())
+                ),
             },
             columns=("run", STATE, "started", "seconds", "results"),
             rows=[

@@ -173,6 +173,15 @@ class ResumeHandler(VGDHandler):
         await answer(self, await schedule.describe(id))
 
 
+class WatermarksHandler(VGDHandler):
+    @allowed("jobs:change", share="job")
+    async def post(self, id: str) -> None:
+        """Make a job's next run load all records again."""
+        schedule = (await self.platform())[Schedule]
+        await schedule.reset_watermarks(id)
+        await answer(self, await schedule.describe(id))
+
+
 class JobWatch(StoredWatch):
     async def read(self, key: str) -> Facts | None:
         """Return a job's fields, with its trigger in words."""
@@ -211,6 +220,7 @@ ROUTES = [
     ("/jobs/{id}/approval", ApprovalHandler),
     ("/jobs/{id}/pause", PauseHandler),
     ("/jobs/{id}/resume", ResumeHandler),
+    ("/jobs/{id}/reset-watermarks", WatermarksHandler),
 ]
 
 

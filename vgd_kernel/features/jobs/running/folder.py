@@ -21,6 +21,9 @@ from vgd_kernel.toolkit.runtime.append_log import (
     read_writes,
     store,
 )
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS,
+)
 
 RUNS = "runs"
 """Name of the folder, beside a target, that holds the folders of its runs."""
@@ -87,7 +90,7 @@ def step_folder(job: Path, target: Path) -> Path:
 
 def files_of(folder: Path) -> list[Path]:
     """Return what a run left in its folder besides its log and record, in order of name."""
-    own = {APPENDS, LOG, RECORD, RESULTS, USED, WARNINGS, WRITTEN}
+    own = {APPENDS, LOG, RECORD, RESULTS, USED, WARNINGS, WATERMARKS, WRITTEN}
     paths = (path for path in folder.rglob("*") if HISTORY not in path.relative_to(folder).parts)
     return sorted(path for path in paths if path.is_file() and path.name not in own)
 

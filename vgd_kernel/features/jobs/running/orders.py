@@ -33,7 +33,8 @@ class Order:
         environment: Variables of the run that a worker cannot know: the server, the due time.
         traceparent: The trace that it belongs to, if any.
         runs_text: Run ``text`` even if the worker sees the target. Older servers omit it.
-        retry_files: The files for a retry from a node, by relative path. Older servers omit it.
+        retry_files: The watermarks and the files for a retry from a node, by relative path. Older
+            servers omit it.
         bundle: The hash of the flow's Python environment, if any. Older servers omit it.
         blobs: Files of that environment.
         appends: The run's log of appends. Older servers omit it.

@@ -44,11 +44,15 @@ from vgd_kernel.model.document.expand import STATUS_TYPE, SUBFLOW_PREFIX, expand
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.model.flow import Entry, FlowDocument
 from vgd_kernel.model.registry import installed
-from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, RESUMED_SINCE
+from vgd_kernel.model.services import DUE_PARAMETER_VARIABLE, DUE_TIME_VARIABLE, RESUMED_SINCE
 from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_record, write_record
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.python.environment import Entries, declarations
 from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, add_warning, store
+from vgd_kernel.toolkit.runtime.watermarks import (
+    WATERMARKS,
+    WATERMARKS_VARIABLE,
+)
 from vgd_kernel.toolkit.security.literal_secrets import reference_to
 from vgd_kernel.toolkit.security.redaction import conceal
 from vgd_kernel.toolkit.telemetry.tracing import TRACE_VARIABLE
@@ -129,7 +133,11 @@ class Runner:
         appends = {**prepared.environment, **self._environment}.get(APPENDS_VARIABLE)
         appends = appends or str(prepared.folder / APPENDS)
         prepared.environment[APPENDS_VARIABLE] = appends if sandbox is None else ""
+        is_job = DUE_TIME_VARIABLE in {**self._environment, **prepared.environment}
+        if is_job and not prepared.task["is_step"]:  # a step inherits the variable
+            prepared.environment[WATERMARKS_VARIABLE] = str(prepared.folder / WATERMARKS)
         if sandbox is not None:
+            prepared.environment[WATERMARKS_VARIABLE] = ""
             prepared.task["sandbox"] = sandbox
         if traceparent:
             prepared.environment[TRACE_VARIABLE] = traceparent
@@ -303,6 +311,8 @@ def _order(
     files = {}
     if RETRY_VARIABLE in variables:
         files = {path.relative_to(prepared.folder).as_posix(): path.read_bytes() for path in needed}
+    if (watermarks := prepared.folder / WATERMARKS).is_file():
+        files[WATERMARKS] = watermarks.read_bytes()
     log = prepared.folder / APPENDS
     appends = log.read_bytes() if log.is_file() else b""
     store(log, [UNKNOWN])  # it remains unless the worker's own log replaces the file

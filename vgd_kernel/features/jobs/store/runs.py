@@ -7,7 +7,11 @@ from itertools import takewhile
 from typing import NamedTuple
 
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
+from vgd_kernel.features.jobs.store.watermarks import advance_watermarks
 from vgd_kernel.system.sqlite import Database
+from vgd_kernel.toolkit.runtime.watermarks import (
+    RunWatermarks,
+)
 
 DAY_S = 86400.0
 
@@ -257,6 +261,7 @@ class RunTable:
         keep: Keep,
         following: Iterable[JobRun] = (),
         notices: Iterable[Notice] = (),
+        watermarks: RunWatermarks | None = None,
     ) -> list[JobRun]:
         """Store a finished run, its downstream runs and notifications; return expired runs."""
         assert run.finished is not None, "a run that ends has a time of its end"
@@ -266,6 +271,8 @@ class RunTable:
                 "UPDATE scheduled_run SET state = ?, body = ? WHERE id = ?",
                 (run.state, run.model_dump_json(), run.id),
             )
+            if watermarks is not None:
+                advance_watermarks(connection, run.job, watermarks)
             for each in following:
                 insert_run(connection, each)
             for notice in notices:

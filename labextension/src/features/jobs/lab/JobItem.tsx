@@ -17,6 +17,7 @@ import { Comparison } from './Comparison.js';
 import { ReportLink } from './ReportLink.js';
 import { Results } from './Results.js';
 import { Runs } from './RunItem.js';
+import { Watermarks } from './Watermarks.js';
 import { useJobs, useJobsStore } from './store.js';
 import { useSharePage } from '../../../lab/spaces.js';
 
@@ -71,6 +72,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
       </p>
       {last_run ? <ReportLink job={job.id} /> : null}
       {job.unapproved ? <Approval job={job} files={job.unapproved} change={change} /> : null}
+      {job.watermarks ? <Watermarks job={job} change={change} /> : null}
       <Actions job={job} change={change} />
       <RequestError refused={change.refused} />
       <Pages

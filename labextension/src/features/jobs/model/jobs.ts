@@ -24,6 +24,7 @@ const SERVER_FIELDS = new Set([
   'when',
   'problem',
   'unapproved',
+  'watermarks',
   'next_run',
   'last_run'
 ]);

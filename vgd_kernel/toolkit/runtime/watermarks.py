@@ -1,0 +1,101 @@
+"""The watermarks of incremental loads: how far a job has read each of its sources.
+
+A source never stores its own watermark, since it cannot know whether its rows will arrive. The
+scheduler lists the stored ones in a file in the run's folder, sources append their proposals, and
+the scheduler commits those in the transaction that records the run's success. Only a job's run has
+that file, so no other run, and no preview, can advance a watermark.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from dataclasses import asdict, dataclass, field
+from pathlib import Path
+from typing import Any
+
+WATERMARKS = "watermarks.jsonl"
+"""The file in the folder of a job's run."""
+
+WATERMARKS_VARIABLE = "VGD_WATERMARKS"
+"""The environment variable with the path of a run's watermarks, for the flows of its notebooks."""
+
+
+@dataclass(frozen=True, slots=True)
+class Watermark:
+    """The newest value that a source has delivered.
+
+    Attributes:
+        step: The name of the source's node.
+        value: As the source spells it.
+        seen: Hashes of the delivered records with this very value. More of those may appear later.
+    """
+
+    step: str
+    column: str
+    value: str
+    seen: list[str]
+
+
+@dataclass(slots=True)
+class RunWatermarks:
+    """The watermarks of one run, by the key of their source.
+
+    Attributes:
+        stored: Where the job stood when the attempt began.
+        proposed: Where it will stand if the run succeeds.
+        held: For sources that must not advance, the step whose error was caught.
+        may_overlap: The job allows several runs at once, which would load the same records.
+    """
+
+    stored: dict[str, Watermark] = field(default_factory=dict)
+    proposed: dict[str, Watermark] = field(default_factory=dict)
+    held: dict[str, str] = field(default_factory=dict)
+    may_overlap: bool = False
+
+    def warnings(self) -> list[str]:
+        """Return why watermarks stay where they are, although the run has succeeded."""
+        return [
+            f'The watermark of "{self.proposed[source].step}" did not advance, because "{step}" '
+            "had an error. The next run reads the same records again."
+            for source, step in self.held.items()
+            if source in self.proposed
+        ]
+
+    def to_line(self) -> bytes:
+        # the line break comes first, because a killed process may have left half a line
+        return b"\n" + json.dumps(asdict(self)).encode()
+
+
+@dataclass(frozen=True, slots=True)
+class WatermarkLog:
+    """The service with the watermarks of a job's run. Several processes may append to its file.
+
+    Attributes:
+        is_partial: Only some steps of the flow run, so the records may never be stored.
+    """
+
+    file: Path
+    is_partial: bool = False
+
+    def read(self) -> RunWatermarks:
+        """Return all lines, merged. The first proposal for a source counts."""
+        merged = RunWatermarks()
+        lines = self.file.read_bytes().splitlines() if self.file.is_file() else []
+        for line in lines:
+            with contextlib.suppress(ValueError):  # it is blank, or was cut off
+                entry = json.loads(line)
+                merged.stored |= _watermarks(entry["stored"])
+                merged.proposed = _watermarks(entry["proposed"]) | merged.proposed
+                merged.held |= entry["held"]
+                merged.may_overlap |= entry["may_overlap"]
+        return merged
+
+    def add(self, entry: RunWatermarks) -> None:
+        if not self.is_partial:
+            with self.file.open("ab") as stream:
+                stream.write(entry.to_line())
+
+
+def _watermarks(entries: dict[str, Any]) -> dict[str, Watermark]:
+    return {key: Watermark(**fields) for key, fields in entries.items()}
