@@ -491,8 +491,8 @@ class _SharedMethods:
         tls: NodeRef | str | bool | Mapping[str, Any] = "", keep_alive: bool = False,
         proxy: NodeRef | str | bool | Mapping[str, Any] = "", insecure_http_parser: bool = False,
         auth_type: Literal["", "basic", "digest", "bearer"] = "",
-        errors_to_catch_only: bool = False, user: str | None = None, password: str | None = None,
-        description: str | None = None, disabled: bool | None = None,
+        errors_to_catch_only: bool = False, fail_on_status: bool = False, user: str | None = None,
+        password: str | None = None, description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
@@ -840,6 +840,28 @@ class _SharedMethods:
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Maps a number from one range to another, linearly."""
+    def read_api(
+        self, /, url: str = "", *, params: Mapping[str, str | int | float] | None = None,
+        records: str = "",
+        paging: Literal["auto", "link", "next", "page", "offset", "cursor", "none"] = "auto",
+        next_path: StrPath = "", page_param: str = "", first_page: int = 1, offset_param: str = "",
+        cursor_path: StrPath = "", cursor_param: str = "",
+        types: str | Sequence[str | TypeOfColumnRow] | Mapping[str, str | type] | None = None,
+        since: str = "", since_param: str = "", since_start: float | str | None = None,
+        total_path: StrPath = "", has_more_path: StrPath = "", max_pages: int = 10000,
+        headers: Mapping[str, str] | None = None, token_header: str = "",
+        body: str | Mapping[str, Any] | Sequence[Any] = "", page_retries: int = 4,
+        timeout_s: float | str | timedelta = 60, token: str | None = None, user: str | None = None,
+        password: str | None = None, description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Reads all pages of a JSON API into a table.
+
+        Example: ``flow.read_api("https://example.org/orders", since="updated_at")``
+        """
     def read_file(
         self, /, filename: StrPath | Value = "", *,
         format: Literal["utf8", "lines", "", "stream"] = "utf8", encoding: str = "none",
@@ -998,8 +1020,9 @@ class _SharedMethods:
         sandbox: NodeRef | str | bool | Mapping[str, Any] = "",
         embeddings: NodeRef | str | bool | Mapping[str, Any] = "",
         model: NodeRef | str | bool | Mapping[str, Any] = "", tables: str = "", table: str = "",
-        if_exists: Literal["append", "replace", "fail"] = "append", exact_decimals: bool = False,
-        url: str | None = None, description: str | None = None, disabled: bool | None = None,
+        if_exists: Literal["append", "replace", "fail", "upsert"] = "append",
+        exact_decimals: bool = False, keys: Sequence[str] | None = None, url: str | None = None,
+        description: str | None = None, disabled: bool | None = None,
         wait_for_inputs: bool | None = None, retries: int | None = None,
         retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
         at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,

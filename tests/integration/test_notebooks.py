@@ -161,6 +161,11 @@ def test_rows_are_inserted_and_summed_with_sql(guide: Guide) -> None:
     assert guide.results("25_query_with_sql") == {"totals": {"bolt": 1.25, "pump": 1290}}
 
 
+def test_a_daily_load_catches_up_after_an_outage(guide: Guide) -> None:
+    results = guide.results("27_daily_loads")
+    assert results == {"outage": ["failed", True], "amounts": [999, 40, 62.5]}
+
+
 def test_sensor_data_is_watched_buffered_and_stored(guide: Guide) -> None:
     assert guide.results("15_code_sql_and_the_edge") == {
         "hits": [False, True],

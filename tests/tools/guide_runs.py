@@ -52,12 +52,13 @@ PARAMETERS: dict[str, dict[str, Any]] = {
     "24_notebook_workflows": {"weeks": 20},
     "25_query_with_sql": {},
     "26_run_untrusted_code": {},
+    "27_daily_loads": {},
     "28_label_a_table": {},
 }
 SERVED = (
     "00_first_flow", "04_data_and_plots", "05_on_workers", "06_schedules_and_workflows",
     "11_an_agent_that_asks", "13_the_mesh", "14_keep_it_healthy", "17_work_together",
-    "21_from_airflow", "24_notebook_workflows",
+    "21_from_airflow", "24_notebook_workflows", "27_daily_loads",
 )  # fmt: skip
 """Those that talk to the server. They take turns: some kill a worker, or list all jobs."""
 

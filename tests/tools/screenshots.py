@@ -254,6 +254,7 @@ PICTURES = (
     Picture("24_notebook_workflows", "monday.run()", side_bar("jobs")),
     Picture("25_query_with_sql", "repairs.call(", form("totals", whole_flow=False)),
     Picture("26_run_untrusted_code", "sandboxed.run()", data_panel("add up", "errors")),
+    Picture("27_daily_loads", "job.run()", side_bar("jobs")),
     Picture("28_label_a_table", "tickets.classify(", form("label")),
 )
 

@@ -74,10 +74,7 @@ from vgd_kernel.toolkit.builder.symbols import NodeId, id_or_name
 from vgd_kernel.toolkit.python.environment import declarations
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, joined_warnings
 from vgd_kernel.toolkit.runtime.step_progress import StepProgress
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS_VARIABLE,
-    WatermarkLog,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME, DebugMessage, Event, LogRecord
 from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.toolkit.units.times import Duration, to_seconds

@@ -9,7 +9,7 @@ FIRST = "00_first_flow.ipynb"
 
 _KINDS = (
     "*.ipynb", "*.flow.json", "*.csv", "*.xlsx", "hub/*.py", "pipeline/*.ipynb",
-    "images/*.png", "images/*.gif", "reference/*.md",
+    "images/*.png", "images/*.gif", "reference/*.md", "shop_api.py",
 )  # fmt: skip
 
 

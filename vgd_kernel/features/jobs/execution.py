@@ -21,10 +21,7 @@ from vgd_kernel.model.errors import VgdError
 from vgd_kernel.services.store import Store
 from vgd_kernel.system.sqlite import UnwritableError
 from vgd_kernel.system.tasks import wait_for_event
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS,
-    WatermarkLog,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, WatermarkLog
 
 T = TypeVar("T")
 

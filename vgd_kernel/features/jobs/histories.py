@@ -22,9 +22,7 @@ from vgd_kernel.model.document.history_limits import HistoryLimits, history_limi
 from vgd_kernel.model.errors import FlowError, VgdError
 from vgd_kernel.services.run_record import HISTORY
 from vgd_kernel.toolkit.runtime.append_log import WARNINGS
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS
 
 MAX_JOB_BYTES = 1_000_000_000
 """The size of all histories of a job. The oldest are deleted first; the newest always stays."""

@@ -43,6 +43,7 @@ def _chart(node: Any, source: str) -> str:
 
 DATA_NAMES: dict[str, DataName] = {
     "read table": _file,
+    "read api": lambda node, source: "records",
     "filter rows": _after_source("filtered {}"),
     "add column": lambda node, source: f"{source or 'table'} with {node.column}",
     "group rows": _groups,

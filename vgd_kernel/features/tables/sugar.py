@@ -288,6 +288,10 @@ _FUNCTION_ARGUMENTS = Parameter(
 
 _METHODS = {
     "read table": Sugar(example='flow.read_table("sales.csv")'),
+    "read api": Sugar(
+        example='flow.read_api("https://example.org/orders", since="updated_at")',
+        numbers=("sinceStart",),
+    ),
     "filter rows": Sugar(
         positional=("expression",),
         parameters=(_formula("The condition."), _RULES),

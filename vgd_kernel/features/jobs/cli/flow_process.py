@@ -47,10 +47,7 @@ from vgd_kernel.system.signals import INTERRUPT, signal_main_thread
 from vgd_kernel.toolkit.llm.tools import shortened
 from vgd_kernel.toolkit.python.environment import PythonEnvironments
 from vgd_kernel.toolkit.runtime.append_log import AppendLog, add_warning
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS_VARIABLE,
-    WatermarkLog,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS_VARIABLE, WatermarkLog
 from vgd_kernel.toolkit.security.confinement import Policy
 from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.telemetry.events import DebugMessage, Event, LogRecord, StatusChanged

@@ -21,9 +21,7 @@ from vgd_kernel.toolkit.runtime.append_log import (
     read_writes,
     store,
 )
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS
 
 RUNS = "runs"
 """Name of the folder, beside a target, that holds the folders of its runs."""

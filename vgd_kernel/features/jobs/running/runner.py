@@ -49,10 +49,7 @@ from vgd_kernel.services.run_record import APPENDS_VARIABLE, HISTORY, read_recor
 from vgd_kernel.toolkit.distribution.placement import Placement
 from vgd_kernel.toolkit.python.environment import Entries, declarations
 from vgd_kernel.toolkit.runtime.append_log import UNKNOWN, add_warning, store
-from vgd_kernel.toolkit.runtime.watermarks import (
-    WATERMARKS,
-    WATERMARKS_VARIABLE,
-)
+from vgd_kernel.toolkit.runtime.watermarks import WATERMARKS, WATERMARKS_VARIABLE
 from vgd_kernel.toolkit.security.literal_secrets import reference_to
 from vgd_kernel.toolkit.security.redaction import conceal
 from vgd_kernel.toolkit.telemetry.tracing import TRACE_VARIABLE

@@ -9,9 +9,7 @@ from typing import NamedTuple
 from vgd_kernel.features.jobs.model import Job, JobRun, Keep, Notice
 from vgd_kernel.features.jobs.store.watermarks import advance_watermarks
 from vgd_kernel.system.sqlite import Database
-from vgd_kernel.toolkit.runtime.watermarks import (
-    RunWatermarks,
-)
+from vgd_kernel.toolkit.runtime.watermarks import RunWatermarks
 
 DAY_S = 86400.0
 

@@ -19,6 +19,7 @@ from vgd_kernel.engine import RunOptions
 from vgd_kernel.engine.planning.compile import NodePlan, Plan, compile_flow, flow_policy
 from vgd_kernel.features.tables.inspection.cleanups import CLEANING_TYPES, cleanups
 from vgd_kernel.features.tables.inspection.column_renames import plan_renames
+from vgd_kernel.features.tables.inspection.preview_requests import PreviewRequests
 from vgd_kernel.features.tables.inspection.summary import frequent_values, summarize
 from vgd_kernel.features.tables.inspection.trials import try_step, with_only
 from vgd_kernel.features.tables.inspection.upstream import (
@@ -96,6 +97,7 @@ class TablePreviews:
         self._with_secrets = with_secrets
         self._services = services
         self._inputs: _Inputs | None = None
+        self._requests: PreviewRequests | None = None
 
     def questions(self) -> Mapping[str, Ask]:
         return {
@@ -168,10 +170,15 @@ class TablePreviews:
         table = _as_table(rows)
         return {"result": None if table is None else summarize(table), "estimate": estimate}
 
-    def _upstream(self, plan: Plan, addresses: Sequence[str], service: FindService) -> Upstream:
+    def _upstream(
+        self, plan: Plan, addresses: Sequence[str], service: FindService, visit: str = ""
+    ) -> Upstream:
+        if self._requests is None or not visit or self._requests.visit != visit:
+            self._requests = PreviewRequests(service, visit)
         return Upstream(
             plan, flow_policy(plan), self._last, addresses, locate=file_locator(service),
             variables=lambda: service(Variables), sandboxes=lambda: service(Sandboxes),
+            send=self._requests.send,
         )  # fmt: skip
 
     def _answer(
@@ -184,7 +191,7 @@ class TablePreviews:
     ) -> dict[str, Any]:
         others = [each for each in flow if each["id"] != entry["id"]]
         plan, node = self._compile(flow, entry)
-        upstream = self._upstream(plan, addresses, service)
+        upstream = self._upstream(plan, addresses, service, visit)
         answer: dict[str, Any] = {"terms": [asdict(t) for t in getattr(node.config, "terms", ())]}
         try:
             inputs, key = self._inputs, (visit, entry["id"], others, upstream.last.count)
@@ -208,9 +215,9 @@ class TablePreviews:
                 return answer | {"needs": "run"}
             is_alone = next(senders_of(plan.nodes, node.id), None) is None
             has_file = any(hint.get("widget") == "file" for hint in _form_of(node).values())
-            return answer | (
-                {"needs": "wire"} if is_alone and not has_file else {"problem": problem}
-            )
+            is_source = node.config is not None and node.config.is_source()
+            needs_wire = is_alone and not (has_file or is_source)
+            return answer | ({"needs": "wire"} if needs_wire else {"problem": problem})
         except Exception as error:  # boundary: a draft can raise anything
             logger.debug("the preview of %s failed", node.id, exc_info=True)
             return answer | {"problem": {"text": f"{type(error).__name__}: {error}"}}

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from functools import partial
 from typing import Any
@@ -16,6 +16,7 @@ from vgd_kernel.features.tables.nodes._file_rows import keeps_index, numbered_by
 from vgd_kernel.features.tables.nodes._helpers import functions
 from vgd_kernel.features.tables.nodes._table_files import TableFileNode, name_to_read
 from vgd_kernel.features.tables.nodes.pipe import Pipe
+from vgd_kernel.features.tables.nodes.read_api import ReadApi
 from vgd_kernel.features.tables.preview import (
     PREVIEW_ROWS,
     Arrival,
@@ -31,11 +32,13 @@ from vgd_kernel.model.node import Node
 from vgd_kernel.nodes.common.notebook_variable import NotebookVariable
 from vgd_kernel.services.pins import read_pin
 from vgd_kernel.services.variables import Snapshots
+from vgd_kernel.toolkit.net.http import HttpAnswer, HttpCall
 from vgd_kernel.toolkit.python.libraries import need_libraries
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
 from vgd_kernel.toolkit.runtime.path_templates import expand_path
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes
 from vgd_kernel.toolkit.security.confinement_rules import check_allowed
+from vgd_kernel.toolkit.security.redaction import redact
 from vgd_kernel.toolkit.values.deferred import is_deferred
 from vgd_kernel.toolkit.values.row_numbers import jumps_in
 
@@ -143,6 +146,7 @@ class Upstream:
         locate: Resolves a file name, as in a run.
         variables: Returns the notebook's variables.
         sandboxes: Returns the service in which the user's functions are previewed.
+        send: Sends an HTTP request.
     """
 
     plan: Plan
@@ -154,6 +158,7 @@ class Upstream:
     locate: Callable[[str], str] = str
     variables: Callable[[], Variables] = Snapshots
     sandboxes: Callable[[], Sandboxes] | None = None
+    send: Callable[[HttpCall], Awaitable[HttpAnswer]] | None = None
     _results: dict[str, tuple[Mapping[str, Any], Sequence[Any]]] = field(default_factory=dict)
     _lines: dict[str, Sequence[int]] = field(default_factory=dict)
 
@@ -219,6 +224,11 @@ class Upstream:
             if isinstance(config, Pipe) and self.sandboxes:
                 call = sandboxed_call(config, node, self.plan, self.policy, self.sandboxes)
                 preview = config.preview(arrivals, call)
+            elif isinstance(config, ReadApi) and config.url:
+                if (address := redact(config.url)) not in self.addresses:
+                    raise UnapprovedAddressError(address)
+                env = partial(self.plan.environment.get, node.entry)
+                preview = config.preview(arrivals, self.send, env)
             else:
                 preview = config.preview(arrivals)
         self._lines[node.id] = lines if keeps_index(config) else preview.lines
@@ -261,6 +271,8 @@ class Upstream:
         seen = sorted(seen, key=lambda item: _columns(item[0]) not in known)[-len(senders) :]
         is_started_only = all(self.plan.nodes[sender].type == "inject" for sender, _ in senders)
         config = self.plan.nodes[id].config
+        if isinstance(config, ReadApi):
+            return []  # its preview takes nothing from a message
         reads_file = config is not None and any(
             hint.get("widget") == "file" and not hint.get("writes")
             for hint in config.spec.form.values()
@@ -285,7 +297,7 @@ class Upstream:
             arrivals = self.arrivals(node.id, visited)
             try:
                 preview = self.preview(node, arrivals)
-            except UnapprovedAddressError:
+            except (UnapprovedAddressError, NeedsRunError):
                 raise
             except FlowError as error:
                 if isinstance(node.config, Pipe):  # the sandbox may be the cause of any error
@@ -306,7 +318,7 @@ def _previews_result(node: Node | None) -> bool:
 
 
 def _always_has_preview(node: Node | None) -> bool:
-    return _previews_result(node) and not isinstance(node, Pipe)
+    return _previews_result(node) and not isinstance(node, Pipe | ReadApi)
 
 
 def _label(node: NodePlan) -> str:

@@ -22,6 +22,7 @@ from vgd_kernel.features.tables.nodes._formats.options import (
 )
 from vgd_kernel.features.tables.nodes._handover import convert_payload
 from vgd_kernel.features.tables.nodes._planning import scan_or_read
+from vgd_kernel.features.tables.nodes._sources import read_at_start
 from vgd_kernel.features.tables.nodes._table import SOURCE_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
@@ -53,7 +54,7 @@ from vgd_kernel.toolkit.values.row_numbers import jumps_in, note_jumps
 
 _DECIMALS = {"": "Automatic", ".": "point: 1,234.5", ",": "comma: 1.234,5"}
 _ORDERS = {"": "Automatic", "dmy": "day first", "mdy": "month first", "ymd": "year first"}
-_TYPES = {
+TYPE_LABELS = {
     "": "Auto-detect",
     "text": "Text",
     "number": "Number",
@@ -74,9 +75,6 @@ _OPENED = (
     ".feather", ".arrow", ".jsonl", ".ndjson", ".csv.gz", ".tsv.gz", ".jsonl.gz", ".csv.zip",
 )  # fmt: skip
 """Dropped files that become this node; JSON and plain text are imported as flows."""
-
-START_DELAY_S = 0.1
-"""Startup delay, as for an inject node, so that the caller can attach listeners."""
 
 _PROGRESS_S = 0.5
 _SEPARATOR_KEYS = {"\t": "tab", " ": "space"}
@@ -157,7 +155,7 @@ class ReadTable(TableFileNode):
             "dateOrder": hint(labels=_ORDERS, half=True),
             "types": hint(),
             "types.column": hint(widget="column", table="result", half=True),
-            "types.type": hint(widget="guessed", labels=_TYPES, half=True),
+            "types.type": hint(widget="guessed", labels=TYPE_LABELS, half=True),
             "naValues": hint(),
             "keepTypes": hint(),
             "headerRow": hint(widget="guessed", when=_WITH_LAYOUT, section="Layout", half=True),
@@ -450,24 +448,8 @@ def reader(node: ReadTable, ctx: Context) -> Receive:
         return msg
 
     receive = ctx.parallel(work, at_once=1)
-
-    async def unasked(msg: Message) -> None:
-        try:
-            await receive(msg)
-        except FlowError as error:
-            ctx.report_fault(str(error))
-            ctx.error(error, msg)  # with a message, so that catch nodes get it
-
-    def begin() -> None:
-        if platform(ctx).senders:
-            ctx.report_ready()
-        else:
-            ctx.spawn(unasked({"_msgid": ctx.new_id()}))
-
     if node.fires_on() == "start":
-        if not platform(ctx).senders:
-            ctx.report_starting("reading the file")
-        platform(ctx).after_start(START_DELAY_S, begin)
+        read_at_start(ctx, receive, "reading the file")
     return receive
 
 

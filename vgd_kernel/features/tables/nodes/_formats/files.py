@@ -97,11 +97,11 @@ def read_file(source: Source, options: Options) -> Reading:
         reading.lines = cells.rows
         if cells.total is None and options.footer_rows is None:
             reading.warnings += kept_total_warnings(cells, typed)
-    reading.frame = _to_frame(cells, typed, options, reading)
+    reading.frame = typed_frame(cells, typed, options, reading)
     return reading
 
 
-def _to_frame(
+def typed_frame(
     cells: Cells, typed: dict[str, TypedColumn], options: Options, reading: Reading
 ) -> pd.DataFrame:
     """Move the typed columns into a DataFrame, except for empty ones without a name."""

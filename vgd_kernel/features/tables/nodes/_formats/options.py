@@ -21,6 +21,9 @@ Format = Literal["", "csv", "excel", "parquet", "feather", "json", "jsonl", "sql
 ColumnType = Literal["", "text", "number", "integer", "float", "date", "day", "boolean", "duration"]
 DateOrder = Literal["", "dmy", "mdy", "ymd"]
 
+ROW_KEYS = {"data", "items", "results", "result", "records", "rows", "value", "hits", "features"}
+"""The usual keys of the rows in JSON. An empty list there is a table, and not a cell."""
+
 KEEP_TYPES = '"Keep the source\'s types"'
 _QUOTED_CHARACTERS = 40
 

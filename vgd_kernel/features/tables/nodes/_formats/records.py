@@ -34,6 +34,7 @@ from vgd_kernel.features.tables.nodes._formats.layout import find_header
 from vgd_kernel.features.tables.nodes._formats.numbers import rounded_cell
 from vgd_kernel.features.tables.nodes._formats.options import (
     KEEP_TYPES,
+    ROW_KEYS,
     Options,
     Reading,
     TableError,
@@ -49,8 +50,6 @@ from vgd_kernel.system.sqlite import opened
 
 _SHAPES = "a list of objects, an object of lists, or a list of lists"
 _TRAILING_ZERO = re.compile(r"\.\d+0\b")
-_ROW_KEYS = {"data", "items", "results", "result", "records", "rows", "value", "hits", "features"}
-"""An empty list under these keys is a table without rows, and not a cell."""
 
 _DECLARED = {
     "INTERVAL": pa.duration("us"), "INT": pa.int64(), "BOOL": pa.int64(), "BLOB": pa.binary(),
@@ -157,7 +156,7 @@ def _parse(text: str, real: Any, options: Options, reading: Reading) -> Cells:
         lines = dict(_lines(text, decode, options, reading))
         if not lines:
             raise TableError("no line contains a JSON object; expected one object per line.")
-        return _of_objects(list(lines.values()), list(lines), options, reading)
+        return cells_of_objects(list(lines.values()), list(lines), options, reading)
     except (RecursionError, ValueError) as error:  # a number of thousands of digits
         raise TableError(
             f"it is too deeply nested or too long ({error}); expected {_SHAPES}."
@@ -203,7 +202,7 @@ def _cells(value: Any, options: Options, reading: Reading) -> Cells:
     if not isinstance(value, list):
         raise TableError(f"it contains {quoted(json.dumps(value)[:80])}; expected {_SHAPES}.")
     if all(isinstance(row, dict) for row in value):
-        return _of_objects(value, range(1, len(value) + 1), options, reading)
+        return cells_of_objects(value, range(1, len(value) + 1), options, reading)
     reading.irregularity = "its rows are lists"
     if all(isinstance(row, list) for row in value):
         rows = [["" if cell is None else cell for cell in row] for row in value]
@@ -225,7 +224,7 @@ def _report_labels(labels: Any, reading: Reading) -> None:
 def _chosen_rows(value: dict[str, Any], options: Options, reading: Reading) -> Any:
     """Return the configured list of rows, or else the longest list, or else the object's rows."""
     tables = dict(sorted(_tables(value), key=lambda each: not each[1][1]))
-    likely = [key for key, (path, rows) in tables.items() if rows or _ROW_KEYS.issuperset(path)]
+    likely = [key for key, (path, rows) in tables.items() if rows or ROW_KEYS.issuperset(path)]
     if likely == ["schema.fields", "data"]:  # Table Schema, as pandas writes it
         likely = ["data"]
     reading.sheets = list(tables)
@@ -280,7 +279,7 @@ def _rows_of(value: dict[str, Any], reading: Reading) -> list[Any]:
     return [value]
 
 
-def _of_objects(
+def cells_of_objects(
     rows: list[dict[str, Any]], numbers: Sequence[int], options: Options, reading: Reading
 ) -> Cells:
     flat = [

@@ -1,0 +1,181 @@
+"""Jobs that load an API incrementally, each run in a process of its own."""
+
+import os
+from datetime import UTC, datetime
+
+import nbformat
+import pandas as pd
+import psycopg
+import pytest
+import pytest_asyncio
+from orders_api import order, orders_api
+from patience import PATIENCE_S
+from postgres_server import postgres
+
+from vgd_kernel import Flow
+from vgd_kernel.features.jobs.histories import histories_of
+from vgd_kernel.features.jobs.model import FieldError
+from vgd_kernel.features.jobs.run_services import FLOW_COMMAND
+from vgd_kernel.features.jobs.running.runner import Runner
+
+pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
+
+BUSY = (503, {"Retry-After": 0}, {"error": "Service Unavailable"})
+TROUBLE = """
+import os
+if os.path.exists("crash"):
+    os.remove("crash")
+    os._exit(9)
+if os.path.exists("fail"):
+    os.remove("fail")
+    raise ValueError("not today")
+return msg
+"""
+
+
+@pytest_asyncio.fixture
+async def runner(root, clock, monkeypatch):
+    monkeypatch.chdir(root)
+    clock.now = datetime(2026, 3, 20, tzinfo=UTC).timestamp()
+    return Runner(FLOW_COMMAND, dict(os.environ))
+
+
+@pytest.fixture
+def api():
+    with orders_api() as api:
+        yield api
+
+
+@pytest.fixture
+def warehouse():
+    with postgres() as url:
+        yield url
+
+
+def at(day):
+    return f"2026-03-{day:02}T05:00:00Z"
+
+
+def new_orders(flow, api):
+    return flow.read_api(f"{api.url}/next", since="updated_at", since_param="since", name="orders")
+
+
+async def create(schedule, flow, **fields):
+    flow.save("load.flow.json")
+    return await schedule.create({"target": "load.flow.json", **fields})
+
+
+async def ended(schedule, run):
+    await schedule.wait(run.id, timeout_s=PATIENCE_S)
+    return await schedule.run(run.job, run.id)
+
+
+async def run_once(schedule, job, **options):
+    return await ended(schedule, await schedule.run_now(job.id, **options))
+
+
+async def watermarks(schedule, job):
+    return [each["value"] for each in (await schedule.describe(job.id)).get("watermarks", ())]
+
+
+@pytest.mark.needs("postgresql")
+async def test_after_ten_eventful_days_postgresql_holds_the_rows_of_the_api(
+    schedule, api, warehouse, root
+):
+    flow = Flow("load")
+    new_orders(flow, api).sql(
+        table="orders", if_exists="upsert", keys=["id"], engine="server", url=warehouse
+    ).python(TROUBLE)
+    job = await create(schedule, flow, trigger={"kind": "cron", "cron": "0 6 * * *"})
+    outage, rate_limit, no_rows, correction, crash = 2, 4, 5, 6, 8
+
+    def stored():
+        query = 'SELECT id, amount, updated_at, "customer.zip" FROM orders ORDER BY id'
+        with psycopg.connect(warehouse) as database:
+            return database.execute(query).fetchall()
+
+    def served():
+        return [
+            (x["id"], x["amount"], datetime.fromisoformat(x["updated_at"]), x["customer"]["zip"])
+            for x in api.orders
+        ]
+
+    for day in range(1, 11):
+        yesterday = served()
+        if day != no_rows:
+            api.orders += [order(day * 10 + number, at(day)) for number in range(3)]
+        if day == outage:
+            api.script = {3: [BUSY] * 5}
+        elif day == rate_limit:
+            api.script = {2: [(429, {"Retry-After": 1}, {})], 3: [BUSY]}
+        elif day == correction:
+            api.orders[0] = order(10, at(day), amount=99.25)
+        elif day == crash:
+            (root / "crash").touch()
+
+        run = await run_once(schedule, job, due_time=f"2026-03-{day:02}T06:00")
+
+        assert run.state == ("failed" if day in (outage, crash) else "succeeded"), run.error
+        assert not run.warning
+        assert not any(api.script.values())
+        assert stored() == (yesterday if day == outage else served())
+        newest = day - 1 if day in (outage, no_rows, crash) else day
+        assert await watermarks(schedule, job) == [at(newest)]
+    assert api.requests[-1]["query"]["since"] == at(9)
+
+
+async def test_retries_and_runs_for_past_days_append_each_record_once(schedule, api, root):
+    flow = Flow("load")
+    new_orders(flow, api).write_table("orders.csv", append=True).python(TROUBLE)
+    job = await create(schedule, flow, retries={"times": 1, "delay_s": 0})
+    api.orders = [order(1, at(1)), order(2, at(2))]
+    api.script = {1: [(200, {}, {"orders": api.orders[:1]})]}  # the second appears before the retry
+    (root / "crash").touch()
+
+    run = await run_once(schedule, job)
+    assert (run.state, run.attempt) == ("succeeded", 2), run.error
+    for day in ("2026-03-02", "2026-03-01"):
+        assert (await run_once(schedule, job, due_time=day)).state == "succeeded"
+    assert list(pd.read_csv("orders.csv")["id"]) == [1, 2]
+
+    await schedule.reset_watermarks(job.id)
+    assert await watermarks(schedule, job) == []
+
+
+async def test_a_retry_from_the_failed_step_commits_the_watermark_once(schedule, api, root):
+    flow = Flow("load")
+    new_orders(flow, api).python(TROUBLE).write_table("orders.csv", append=True)
+    job, api.orders = await create(schedule, flow), [order(1, at(1))]
+    (root / "fail").touch()
+    failed = await run_once(schedule, job)
+    [history] = histories_of(root, failed.folder).values()
+
+    retry = await ended(schedule, await schedule.retry(job, failed, history, cause="test"))
+    assert (retry.error, len(api.requests)) == ("", 1)
+    assert await watermarks(schedule, job) == [at(1)]
+    with pytest.raises(FieldError, match="could overwrite newer ones"):
+        await schedule.retry(job, failed, history, cause="test")
+
+
+async def test_neither_a_caught_error_nor_overlapping_runs_advance_it(schedule, api, root):
+    flow = Flow("load")
+    new_orders(flow, api).python(TROUBLE, name="store")
+    flow.catch().debug()
+    job, api.orders = await create(schedule, flow), [order(1, at(1))]
+    (root / "fail").touch()
+    assert 'did not advance, because "store"' in (await run_once(schedule, job)).warning
+    await schedule.change(job.id, {"at_once": 2})
+    await run_once(schedule, job)
+    assert (len(api.requests), await watermarks(schedule, job)) == (1, [])
+
+
+async def test_a_flow_in_a_notebook_step_advances_the_watermark_of_the_job(schedule, api):
+    code = f"import vgd_kernel\nflow = vgd_kernel.Flow()\nflow.read_api({api.url!r}, since='id')"
+    cell = nbformat.v4.new_code_cell(f"{code}\nflow.run(wait=True);")
+    metadata = {"kernelspec": {"name": "python3", "display_name": "Python", "language": "python"}}
+    nbformat.write(nbformat.v4.new_notebook(cells=[cell], metadata=metadata), "step.ipynb")
+    flow = Flow("load")
+    flow.notebook("step.ipynb")
+    job, api.orders = await create(schedule, flow), [order(7)]
+    assert (await run_once(schedule, job)).error == ""
+    assert await watermarks(schedule, job) == ["7"]
