@@ -13,6 +13,7 @@ from typing import Any
 
 from goals import NO_GOAL, Measure, Row, middle_of
 
+from sql.api_load import api_rows
 from vgd_kernel.engine import RunOptions, start
 from vgd_kernel.equipment import runtime_services
 from vgd_kernel.model.flow import FlowDocument
@@ -192,7 +193,7 @@ def sql_rows(repetitions: int, /, *, quick: bool) -> Iterable[Row]:
         return asyncio.run(_measure(Path(folder), url, 1 if quick else repetitions))
 
 
-PARTS: dict[str, Measure] = {"sql": sql_rows, "sql-tables": table_rows}
+PARTS: dict[str, Measure] = {"sql": sql_rows, "sql-tables": table_rows, "api-load": api_rows}
 """Part to what measures it."""
 
 ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."
