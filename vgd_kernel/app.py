@@ -17,7 +17,7 @@ from vgd_kernel.engine.planning.islands import HOLDING, Guarantees, Islands, cho
 from vgd_kernel.equipment import deployment_services as deployment_services
 from vgd_kernel.equipment import make_services as make_services
 from vgd_kernel.equipment import runtime_services
-from vgd_kernel.feature import parts
+from vgd_kernel.feature import feature_of, parts
 from vgd_kernel.model.checks.validation import check, refuse
 from vgd_kernel.model.errors import FlowInvalidError, PlatformError, Problem, VgdError
 from vgd_kernel.model.flow import FlowDocument
@@ -294,7 +294,7 @@ class Platform:
         with without_collector():
             for part in parts("server"):
                 if hasattr(part, "is_in_use") and not part.is_in_use(self):
-                    self._deferred[_feature_of(part.__name__)] = part
+                    self._deferred[feature_of(part.__name__)] = part
                 else:
                     self._hooks.append(part.setup(self))
 
@@ -305,7 +305,7 @@ class Platform:
 
     def __getitem__(self, kind: type[ServiceT]) -> ServiceT:
         """Return the service of a class that a feature has provided."""
-        owner = _feature_of(kind.__module__)
+        owner = feature_of(kind.__module__)
         if part := self._deferred.pop(owner, None):
             self._hooks.append(part.setup(self))
         if kind not in self._services:
@@ -338,10 +338,6 @@ class Platform:
             await _run_hooks(self._hooks[::-1], round)
         self.revisions.close()
         self.store.close()
-
-
-def _feature_of(module: str) -> str:
-    return module.partition(".features.")[2].partition(".")[0]
 
 
 async def _run_hooks(features: list[Hooks], name: str, *arguments: object) -> None:

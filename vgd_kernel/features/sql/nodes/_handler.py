@@ -230,7 +230,8 @@ class Handler:
                 'Increase "Maximum output tokens" in the chat model.',
                 level="warn",
             )
-        return reply.text
+        answer: str = reply.text
+        return answer
 
 
 def _database_of(node: Sql, ctx: Context, policy: Policy) -> Database:
