@@ -18,13 +18,15 @@ from vgd_kernel.features.deployments.worker.data_directory import DataDirectory
 from vgd_kernel.features.deployments.worker.worker import serve
 from vgd_kernel.features.deployments.worker.worker_options import WorkerOptions
 from vgd_kernel.features.edge.outbox import Outbox
+from vgd_kernel.features.edge.table_model import Schema
+from vgd_kernel.features.edge.tables.table_file import TableFile
 from vgd_kernel.features.monitoring.alerting.state import AlertState
 from vgd_kernel.features.monitoring.rule_files import BUILTIN, RuleFiles
 from vgd_kernel.model import installed
 from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.services.security.authority import Authority
 from vgd_kernel.services.security.identity import Identity
-from vgd_kernel.settings import identity_folder, security_folder
+from vgd_kernel.settings import identity_folder, security_folder, tables_file
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
@@ -53,7 +55,7 @@ class Fleet:
         home = DataDirectory.open(folder / identity.name, folder / "key")
         options = WorkerOptions(
             self.service.cluster.scheduler, identity=identity, home=home, dial_out="on",
-            labels={"role": "meter"},
+            labels={"role": "meter"}, tables=folder / "tables.sqlite",
         )  # fmt: skip
         task = asyncio.ensure_future(serve(options, installed(), {}, {}, stop=stop))
         task.add_done_callback(lambda _: home.close())
@@ -223,3 +225,20 @@ async def test_a_revoked_device_in_an_older_store_leaves_the_list_and_its_groups
     await fleet.devices.observe(await fleet.platform.collector.collect())
     await fleet.shows("state")
     await until(lambda: fleet.service.describe("meters")["devices"]["total"] == 0)
+
+
+async def test_the_server_relays_tables_that_appear_later_and_reports_a_mismatch(fleet, tmp_path):
+    fleet.boot("b")
+    await fleet.shows("state", a="online", b="online")
+    a, b = (TableFile(tmp_path / "disks" / disk / "tables.sqlite") for disk in "ab")
+    stock = Schema.parse("stock", "", "part")
+    with contextlib.closing(a), contextlib.closing(b):
+        a.write(stock, [{"part": "bolt"}])
+        await until(lambda: b.read(stock, {}) == [{"part": "bolt"}])
+
+    # the server already has the default table, with another key
+    with contextlib.closing(TableFile(tables_file(fleet.platform.settings))) as on_server:
+        on_server.declare(Schema.parse("readings", "", "sensor"))
+    flow = [TAB, node("n", "table", key="meter")]
+    await fleet.service.put("meters", flow, placement=Placement(labels={"role": "meter"}))
+    await until(lambda: "are not merged" in fleet.service.describe("meters")["reason"])
