@@ -15,4 +15,8 @@ PARTS: dict[str, Measure] = {
 }
 """Part to what measures it."""
 
-ABOUT = "Medians on {machine[cpu]}, {machine[cores]} cores."
+ABOUT = (
+    "Medians on {machine[cpu]}, {machine[cores]} cores. The CPU time per row is that of the client "
+    "for 200 new rows, four at a time, against a local server with OpenAI's API that answers at "
+    "once. The node's time includes its disk cache and the result table; LangChain has no cache."
+)

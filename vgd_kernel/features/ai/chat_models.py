@@ -10,7 +10,7 @@ A *chat model* node shares a `ModelClient`::
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from typing import Any, Literal, Protocol, get_args, runtime_checkable
 
 from pydantic import BaseModel, ConfigDict, Field, ValidationError
@@ -146,7 +146,7 @@ class Usage:
 
     def to_json(self) -> dict[str, Any]:
         """Return the value of ``msg.usage``; ``Usage(**value)`` reads it back."""
-        return asdict(self)
+        return {name: getattr(self, name) for name in self.__slots__}  # asdict() is slow
 
 
 @dataclass(frozen=True, slots=True)
@@ -244,6 +244,7 @@ class ModelClient(Protocol):
         tools: Sequence[Tool] = (),
         schema: Mapping[str, Any] | None = None,
         overrides: Mapping[str, Any] | None = None,
+        in_bulk: bool = False,
     ) -> Reply:
         """Return the model's next turn.
 
@@ -254,6 +255,8 @@ class ModelClient(Protocol):
             tools: What the model may ask to have called.
             schema: JSON Schema that the provider is to hold the answer to, if it can.
             overrides: See `read_overrides`. They are never omitted.
+            in_bulk: It is one of many requests without ``on_text`` and ``tools``, which may take a
+                faster path that skips LangChain's callbacks.
 
         Raises:
             ModelError: There is no answer, after all retries.

@@ -409,3 +409,10 @@ async def test_a_sandboxed_flow_cannot_use_the_machines_aws_credentials():
     with ProviderServer("bedrock") as mock:
         problems, _ = await sandboxed(flow_for(mock, key=""), mock)
     assert "cannot use this machine's AWS credentials" in problems
+
+
+@each_provider
+def test_rows_are_answered_also_by_a_server_that_always_streams(provider):
+    with running(provider, "chat", {"column": "text", "cache": False}) as (_, flow):
+        rows = flow.ask([{"text": "One"}, {"text": "Two"}])["payload"]
+    assert [row["answer"] for row in rows] == ["Seven.", "Seven."]

@@ -10,6 +10,7 @@ import pandas as pd
 import pytest
 from model_flows import ModelFlow
 from model_server import Refuse, Say, Silence, text_of
+from ports import closed_port
 from pydantic import BaseModel
 from waiting import wait_until
 
@@ -139,6 +140,28 @@ def test_a_step_stops_as_soon_as_it_cannot_succeed(server, status, code, request
     server.otherwise = Refuse(status)
     assert ask(server, texts(20))["error"]["code"] == code
     assert len(server.requests) == requests
+
+
+def test_an_unreachable_server_fails_the_step(server):
+    server.url = f"http://127.0.0.1:{closed_port()}/v1"
+    assert (
+        ask(server, texts(3), model={"retries": 0}, max_failed=1)["error"]["code"] == "unreachable"
+    )
+
+
+@pytest.mark.parametrize("provider", ["compatible", "openai"])
+def test_a_row_is_asked_like_a_message_but_without_a_stream(server, provider):
+    server.key, server.otherwise = "row-test-key", '<think>Hm.</think> {"summary": "one two"}'
+    model = {"provider": provider, "key": server.key, "max_tokens": 50, "options": {"top_p": 0.5}}
+    model |= {"headers": {"X-Team": "support-desk"}}
+    message = ask(server, "Hello", "structured output", model=model, column="")
+    row = ask(server, {"text": "Hello"}, "structured output", model=model)
+    streamed, plain = server.requests
+    assert not plain["stream"]
+    assert streamed == plain | {"stream": True, "stream_options": {"include_usage": True}}
+    assert server.headers["x-team"] == "support-desk"
+    assert row["payload"]["summary"] == message["payload"]["summary"] == "one two"
+    assert row["usage"] | {"seconds": 0} == message["usage"] | {"seconds": 0}
 
 
 def test_a_budget_stops_the_step_and_the_next_run_continues(server):

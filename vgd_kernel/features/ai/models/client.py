@@ -146,6 +146,7 @@ class Client:
         tools: Sequence[Tool] = (),
         schema: Mapping[str, Any] | None = None,
         overrides: Mapping[str, Any] | None = None,
+        in_bulk: bool = False,
     ) -> Reply:
         """Return the next turn, from this model or else from its fallback."""
         began, is_heard = ctx.now(), False
@@ -165,7 +166,13 @@ class Client:
                 if errors and tools:
                     await client.need_tools()
                 reply = await client._answer(
-                    ctx, turns, forward_text if on_text else None, tools, schema, overrides or {}
+                    ctx,
+                    turns,
+                    forward_text if on_text else None,
+                    tools,
+                    schema,
+                    overrides or {},
+                    in_bulk=in_bulk,
                 )
                 break
             except ModelError as error:
@@ -190,6 +197,8 @@ class Client:
         tools: Sequence[Tool],
         schema: Mapping[str, Any] | None,
         overrides: Mapping[str, Any],
+        *,
+        in_bulk: bool,
     ) -> Reply:
         """Return this model's next turn, from the cache if it is there."""
         settings = self.settings
@@ -215,7 +224,9 @@ class Client:
                 if on_text is not None and reply.text:
                     on_text(reply.text)
                 return replace(reply, usage=Usage(cached=1))
-        reply, request = await self._request(ctx, turns, functions, parameters, on_text)
+        reply, request = await self._request(
+            ctx, turns, functions, parameters, on_text, in_bulk=in_bulk
+        )
         if reply.usage.is_estimate:
             warn_of_estimate(self._ctx)
         schemas = {tool.name: tool.schema for tool in tools}
@@ -285,6 +296,8 @@ class Client:
         parameters: Parameters,
         on_text: Callable[[str], None] | None = None,
         retried: Collection[str] = failures.TRANSIENT,
+        *,
+        in_bulk: bool = False,
     ) -> tuple[Reply, Request]:
         """Send the request, retrying until it succeeds or fails permanently."""
         connection, settings = await asyncio.shield(self._loading), self.settings
@@ -302,7 +315,10 @@ class Client:
                     )
                     began = ctx.now()
                     try:
-                        chunks = connection.stream(messages, functions, sent)
+                        if in_bulk:
+                            chunks = connection.stream_in_bulk(messages, sent)
+                        else:
+                            chunks = connection.stream(messages, functions, sent)
                         reply = await request.read(chunks, on_text)
                         break
                     except Exception as error:  # noqa: BLE001 - each provider has its own classes

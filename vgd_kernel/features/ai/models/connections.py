@@ -65,6 +65,13 @@ class Connection:
             async for chunk in chunks:
                 yield chunk
 
+    def stream_in_bulk(self, turns: Sequence[Turn], parameters: Parameters) -> AsyncGenerator[Any]:
+        """Like `stream`, for one of many requests whose text nobody reads until it is complete.
+
+        An adapter may save time by requesting the whole answer as one chunk.
+        """
+        return self.stream(turns, (), parameters)
+
     def with_tools(self, functions: Functions) -> Any:
         tools = [{"type": "function", "function": function} for function in functions]
         try:

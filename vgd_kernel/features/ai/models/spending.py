@@ -77,6 +77,8 @@ def check_budgets(ctx: Context, budgets: Iterable[Budget], *unrecorded: Usage) -
         BudgetError: One of the budgets is used up.
     """
     for budget in budgets:
+        if not budget.money and not budget.tokens:
+            continue
         spent = spending(ctx)[budget.period]
         for usage in unrecorded:
             _add(spent, usage)

@@ -1,6 +1,7 @@
 """Reads a model's streamed response into a `Reply`: text, reasoning, tool calls, finish reason.
 
-Requests always stream, so that a slow model can be distinguished from a dead one.
+Requests stream, so that a slow model can be distinguished from a dead one. Only the answers for a
+table's rows may come as one chunk; see `Connection.stream_in_bulk`.
 """
 
 import asyncio

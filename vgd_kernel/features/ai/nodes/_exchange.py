@@ -160,7 +160,12 @@ async def ask_for_json(
 
 
 async def ask_for_object(
-    client: ModelClient, ctx: Context, turns: Sequence[Turn], schema: Mapping[str, Any]
+    client: ModelClient,
+    ctx: Context,
+    turns: Sequence[Turn],
+    schema: Mapping[str, Any],
+    *,
+    in_bulk: bool = False,
 ) -> tuple[Any, Reply]:
     """Return an object that matches a schema, and its reply with the usage of all attempts.
 
@@ -176,7 +181,7 @@ async def ask_for_object(
     talk = [*system_turns(*instructions, rule), *(t for t in turns if t["role"] != "system")]
     validator, usage = schema_validator(schema), Usage()
     for _ in range(ATTEMPTS):
-        reply = await client.ask(ctx, talk, schema=schema)
+        reply = await client.ask(ctx, talk, schema=schema, in_bulk=in_bulk)
         usage += reply.usage
         try:
             return validator.read(reply.text), replace(reply, usage=usage)

@@ -60,13 +60,13 @@ class ChatRows:
         return [await self._object(turns, self._schema)]
 
     async def _text(self, turns: Sequence[Turn]) -> Answer:
-        reply = await self._client.ask(self._ctx, turns)
+        reply = await self._client.ask(self._ctx, turns, in_bulk=True)
         if reply.is_truncated:
             return Answer(usage=reply.usage, error=_TRUNCATED)
         return Answer([reply.text.strip()], reply.usage, fallback=reply.fallback)
 
     async def _object(self, turns: Sequence[Turn], schema: Mapping[str, Any]) -> Answer:
-        value, reply = await ask_for_object(self._client, self._ctx, turns, schema)
+        value, reply = await ask_for_object(self._client, self._ctx, turns, schema, in_bulk=True)
         cells = []
         for name, declared in self._properties.items():
             cell = value.get(name, declared.get("default"))

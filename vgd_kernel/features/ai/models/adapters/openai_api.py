@@ -1,13 +1,19 @@
 """The model adapter for OpenAI, Azure OpenAI and OpenAI-compatible servers."""
 
+from collections.abc import AsyncGenerator, Mapping, Sequence
+from contextlib import aclosing
+from functools import cached_property
 from typing import Any
 
 import openai
+from langchain_core.messages import AIMessageChunk
 from langchain_openai import AzureChatOpenAI, ChatOpenAI
 from langchain_openai.chat_models.base import BaseChatOpenAI
 
+from vgd_kernel.features.ai.chat_models import Turn
 from vgd_kernel.features.ai.models.connections import Connection, present
 from vgd_kernel.features.ai.models.extra_fields import DELTAS, extras_of, restore_extras
+from vgd_kernel.features.ai.models.failures import StatusError
 from vgd_kernel.features.ai.models.parameters import Parameters
 from vgd_kernel.features.ai.models.providers import NO_KEY, is_compatible
 
@@ -43,6 +49,8 @@ class _Azure(_KeepsExtras, AzureChatOpenAI):
 
 
 class Adapter(Connection):
+    _server_always_streams = False
+
     def create(self) -> Any:
         settings = self.settings
         http = self.http_client(openai.DefaultAsyncHttpxClient)
@@ -85,3 +93,55 @@ class Adapter(Connection):
         )
         self.model.stream_usage = bool(parameters.stream_options)  # no argument of both APIs
         return arguments
+
+    async def stream_in_bulk(
+        self, turns: Sequence[Turn], parameters: Parameters
+    ) -> AsyncGenerator[Any]:
+        """Request the whole answer at once, which takes a fraction of a stream's CPU time."""
+        if (body := self._body_without_stream(turns, parameters)) is not None:
+            url, headers = self._endpoint
+            response = await self.model.http_async_client.post(url, headers=headers, json=body)
+            if not response.is_success:
+                raise StatusError(response.status_code, response.text, response)
+            if "event-stream" not in response.headers.get("content-type", ""):
+                yield self._as_chunk(response.json())
+                return
+            self._server_always_streams = True
+        async with aclosing(self.stream(turns, (), parameters)) as chunks:
+            async for chunk in chunks:
+                yield chunk
+
+    def _body_without_stream(
+        self, turns: Sequence[Turn], parameters: Parameters
+    ) -> dict[str, Any] | None:
+        """Return the body of a plain chat completion; None if the request has to stream."""
+        may_take_minutes = parameters.thinking or parameters.reasoning_effort
+        has_other_endpoint = self.settings.provider == "azure"
+        if may_take_minutes or has_other_endpoint or self._server_always_streams:
+            return None
+        payload = self.model._get_request_payload(turns, **self.arguments(parameters))
+        if "messages" not in payload:  # the Responses API
+            return None
+        further_fields = payload.pop("extra_body")
+        return {**payload, **further_fields}
+
+    @cached_property
+    def _endpoint(self) -> tuple[Any, dict[str, str]]:
+        """The URL and headers, which the SDK would work out again for every request."""
+        sdk = self.model.root_async_client
+        headers = {
+            name: value
+            for name, value in sdk.default_headers.items()
+            if isinstance(value, str) and not name.startswith("X-Stainless")  # the SDK's telemetry
+        }
+        headers["Authorization"] = f"Bearer {self.settings.key or NO_KEY}"
+        return sdk.base_url.join("chat/completions"), headers
+
+    def _as_chunk(self, completion: Mapping[str, Any]) -> Any:
+        if not completion.get("choices"):  # gateways report some errors with status 200
+            raise ValueError(completion.get("error") or "The response has no answer.")
+        choice = completion["choices"][0]
+        event = {**completion, "choices": [{**choice, "delta": choice.get("message")}]}
+        chunk = self.model._convert_chunk_to_generation_chunk(event, AIMessageChunk, {})
+        chunk.message.response_metadata.update(chunk.generation_info or {})
+        return chunk.message
