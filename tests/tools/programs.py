@@ -34,6 +34,7 @@ PACKAGES = {
     "actionlint": Package("actionlint", conda="actionlint=1.7.12"),
     "buildah": Package("buildah", "buildah"),
     "chromium": Package("chromium-headless-shell", "chromium-headless-shell"),
+    "espeak-ng": Package("espeak-ng", "espeak-ng"),
     # conda-forge's 3.4.16 cannot return more than 4 MB over HTTP
     "etcd": Package("etcd etcdctl", "etcd-server etcd-client"),
     "fish": Package("fish", "fish", "fish=4.6.0"),
@@ -72,7 +73,7 @@ _LINUX = ("buildah", "iproute2", "iptables", "nftables") if sys.platform == "lin
 _WINE = ("wine",) if (sys.platform, platform.machine()) == ("linux", "x86_64") else ()
 GROUPS = {
     "integration": _INTEGRATION,
-    "long": (*_INTEGRATION, "fish", "victoria-metrics", "zsh", *_LINUX, *_WINE),
+    "long": (*_INTEGRATION, "espeak-ng", "fish", "victoria-metrics", "zsh", *_LINUX, *_WINE),
     "bench": ("etcd", "helm", "kubernetes", "mosquitto", "mosquitto-clients", "postgresql", "wrk"),
 }
 

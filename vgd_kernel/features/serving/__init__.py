@@ -7,8 +7,8 @@ worker alike.
 
 - `registry`, `versions`: files by content hash, and their versions. `registration` adds them;
   `mlflow_exchange` and `mlflow_files` import and export them.
-- `loading`: loads a file with `onnx_model`, `sklearn_model`, `function_model` or
-  `huggingface_model`. `rows` converts the data.
+- `loading`: loads a file with `onnx_model`, `sklearn_model`, `function_model`, `huggingface_model`
+  or `pipeline_model`. `huggingface_files` chooses between the last two. `rows` converts the data.
 - `predictor`: the active versions. `batching`: one queue per version. `scaling`: its replica count.
   `replicas`, `dask_replicas`: where the replicas run.
 - `launcher`, `http_server`, `api`, `open_inference`, `jobs`: the HTTP service.

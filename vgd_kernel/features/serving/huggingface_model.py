@@ -1,19 +1,17 @@
-"""Serves Hugging Face text embedding and classification models, with the `vectors` encoders.
-
-A version stores the files themselves as one archive, so that it is unaffected by changes on the
-hub, and a worker needs no network access for it.
-"""
+"""Serves Hugging Face text embedding and classification models, with the `vectors` encoders."""
 
 import io
 import json
 import tempfile
 import zipfile
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 
-from vgd_kernel.features.documents.vectors.encoders import Encoder, model_files
+from vgd_kernel._moved_modules import keep_moved_names
+from vgd_kernel.features.documents.vectors.encoders import Encoder
 from vgd_kernel.features.serving.errors import DataError, brief
 from vgd_kernel.features.serving.rows import Outputs, Rows
 from vgd_kernel.features.serving.versions import Signature, Tensor
@@ -22,21 +20,14 @@ from vgd_kernel.model.errors import FlowError
 _MEMBERS = ("config.json", "tokenizer.json", "model.onnx", "model.safetensors")
 
 
-def archive_of(model: str) -> bytes:
-    """Return a reproducible archive of a model's files, given its name or folder.
+def architecture_of(config: Mapping[str, Any]) -> str:
+    return str((config.get("architectures") or ["Model"])[0])
 
-    Raises:
-        FlowError: The files are unavailable.
-    """
-    folder, weights = model_files(model)
-    files = {name: folder / name for name in _MEMBERS[:2]} | {f"model{weights.suffix}": weights}
-    buffer = io.BytesIO()
-    with zipfile.ZipFile(buffer, "w") as archive:
-        for name, file in files.items():
-            if not file.is_file():
-                raise FlowError(f"{model} has no {name}, which a text model requires.")
-            archive.writestr(zipfile.ZipInfo(name), file.read_bytes())
-    return buffer.getvalue()
+
+def is_encoder(architecture: str) -> bool:
+    """Return whether a model embeds or classifies whole inputs."""
+    is_headless = architecture.endswith("Model") and "LMHead" not in architecture
+    return is_headless or architecture.endswith("ForSequenceClassification")
 
 
 class HubModel:
@@ -46,7 +37,7 @@ class HubModel:
         """Load the archive.
 
         Raises:
-            FlowError: It is damaged, or made for another task.
+            FlowError: It is damaged.
         """
         with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
             try:
@@ -55,14 +46,7 @@ class HubModel:
                 config = json.loads(Path(folder, "config.json").read_bytes())
             except (zipfile.BadZipFile, OSError, ValueError) as error:
                 raise FlowError(f"Could not read the model's files: {brief(error)}.") from None
-            task = str((config.get("architectures") or ["Model"])[0])
-            is_classifier = task.endswith("ForSequenceClassification")
-            if not is_classifier and (not task.endswith("Model") or "LMHead" in task):
-                raise FlowError(
-                    f"The model is a {task}; only text embedding and classification models are "
-                    "supported. For text generation, use a chat model node. Otherwise, export it "
-                    "to ONNX and add that file."
-                )
+            is_classifier = architecture_of(config).endswith("ForSequenceClassification")
             self._encoder = Encoder(folder)
         size = self._encoder("a").shape[-1]
         labels = config.get("id2label", {})
@@ -98,3 +82,6 @@ def _texts(row: Any) -> list[str]:
             f"Invalid row {str(row)[:80]}; expected a string, or an object with text and text_pair."
         )
     return texts
+
+
+keep_moved_names(__name__)

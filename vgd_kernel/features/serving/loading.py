@@ -59,8 +59,9 @@ def load(content: bytes, recipe: Recipe, features: tuple[str, ...] = ()) -> Load
                 return FunctionModel(content, recipe)
             case "huggingface":
                 from vgd_kernel.features.serving.huggingface_model import HubModel
+                from vgd_kernel.features.serving.pipeline_model import PipelineModel, is_pipeline
 
-                return HubModel(content)
+                return PipelineModel(content) if is_pipeline(content) else HubModel(content)
 
 
 def check_outputs(outputs: Outputs, rows: Rows) -> Outputs:

@@ -61,6 +61,11 @@ def files_of(version: Version, content: bytes) -> dict[str, bytes]:
         }
         function |= {"loader_module": "mlflow.sklearn", "model_path": file, "predict_fn": "predict"}
         needs = [f"{name}=={installed_version(name)}" for name in ("scikit-learn", "skops")]
+    elif recipe.kind == "huggingface":
+        from vgd_kernel.features.serving.pipeline_model import is_pipeline
+
+        if is_pipeline(content):
+            needs = ["visualgriddev[transformers]"]
     manifest = {"flavors": {**flavors, "python_function": function}}
     return {
         MANIFEST: yaml.safe_dump(manifest).encode(),

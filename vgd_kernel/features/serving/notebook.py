@@ -12,7 +12,7 @@ from weakref import WeakSet
 from vgd_kernel.features.serving.batching import BATCH_ROWS
 from vgd_kernel.features.serving.launcher import scheduler_of, start_service
 from vgd_kernel.features.serving.loading import needing
-from vgd_kernel.features.serving.registration import add_content, add_source
+from vgd_kernel.features.serving.registration import ONLY_HUGGING_FACE, add_content, add_source
 from vgd_kernel.features.serving.registry import Registry
 from vgd_kernel.features.serving.versions import Recipe, Traffic, Version
 from vgd_kernel.model.errors import FlowError
@@ -43,6 +43,8 @@ class ModelRegistry:
         function: str = "predict",
         batched: bool = False,
         trust: Sequence[str] = (),
+        task: str = "",
+        options: Mapping[str, Any] | None = None,
     ) -> Version:
         """Register a model version. It becomes active unless `use` has selected other versions.
 
@@ -56,6 +58,8 @@ class ModelRegistry:
             batched: Whether the function takes a list of rows and returns a list.
             trust: Types in a ``.skops`` file to trust. The types of an in-memory estimator are
                 always trusted. Sandboxed flows treat a model with such types as code.
+            task: The pipeline of a Hugging Face model, if it is not the model's usual one.
+            options: Arguments for each call of that pipeline, such as ``{"top_k": 3}``.
 
         Raises:
             FlowError: The model is a pickle, contains untrusted types, or fails to load.
@@ -63,8 +67,10 @@ class ModelRegistry:
         if isinstance(model, str | os.PathLike):
             return add_source(
                 self._registry, name, os.fspath(model), metrics=metrics, features=list(features),
-                function=function, batched=batched, trust=trust,
+                function=function, batched=batched, trust=trust, task=task, options=options,
             )  # fmt: skip
+        if task or options:
+            raise FlowError(ONLY_HUGGING_FACE)
         content, recipe = _saved(model, batched=batched)
         source = getattr(model, "__name__", type(model).__name__)
         return add_content(

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from functools import cache
 from pathlib import Path, PurePosixPath
+from typing import Any
 
 from vgd_kernel.features.serving.function_model import check_function
 from vgd_kernel.features.serving.loading import load, needing
@@ -22,6 +23,8 @@ PICKLE_ADVICE = (
     'with skops.io.dump(model, "model.skops") for scikit-learn or torch.onnx.export for PyTorch.'
 )
 
+ONLY_HUGGING_FACE = "A task and options apply only to a Hugging Face model. Remove them."
+
 _KINDS: dict[str, Kind] = {".onnx": "onnx", ".skops": "sklearn", ".py": "python"}
 _PICKLES = frozenset({".pkl", ".pickle", ".joblib", ".sav", ".dill", ".pt", ".pth", ".ckpt"})
 _EXPECTED = "a .onnx, .skops or .py file, or a Hugging Face name such as Xenova/all-MiniLM-L6-v2"
@@ -30,7 +33,9 @@ _EXPECTED = "a .onnx, .skops or .py file, or a Hugging Face name such as Xenova/
 _GRAPH, _INITIALIZER, _RAW_DATA, _EXTERNAL_DATA, _DATA_LOCATION = 7, 5, 9, 13, 14
 
 
-def read_source(source: str) -> tuple[bytes, Kind]:
+def read_source(
+    source: str, task: str = "", options: Mapping[str, Any] | None = None
+) -> tuple[bytes, Kind]:
     """Return the content and kind of a file, a folder, or a Hugging Face model.
 
     Raises:
@@ -43,9 +48,11 @@ def read_source(source: str) -> tuple[bytes, Kind]:
         raise FlowError(f"{source} is an MLflow model. Use: vgd model import {source}")
     if path.is_dir() or (is_name and not path.exists()):
         with needing("vectors"):
-            from vgd_kernel.features.serving.huggingface_model import archive_of
+            from vgd_kernel.features.serving.huggingface_files import archive_of
 
-            return archive_of(source), "huggingface"
+            return archive_of(source, task, options), "huggingface"
+    if task or options:
+        raise FlowError(ONLY_HUGGING_FACE)
     content = read_file(path)
     if suffix in _PICKLES or re.match(rb"\x80[\x02-\x05]", content):
         raise FlowError(f"{source} is a pickle; expected {_EXPECTED}. {PICKLE_ADVICE}")
@@ -112,14 +119,16 @@ def add_source(
     function: str = "predict",
     batched: bool = False,
     trust: Sequence[str] = (),
+    task: str = "",
+    options: Mapping[str, Any] | None = None,
 ) -> Version:
-    """Add a file, a folder, or a Hugging Face model; see `Recipe` for the last arguments.
+    """Add a file, a folder, or a Hugging Face model; see `ModelRegistry.add` for the arguments.
 
     Raises:
         VgdError: The model is invalid.
     """
     check_name(name)
-    content, kind = read_source(source)
+    content, kind = read_source(source, task, options)
     recipe = Recipe(kind, trusted=tuple(sorted(trust)) if kind == "sklearn" else ())
     if kind == "python":
         recipe = Recipe(kind, function, batched)

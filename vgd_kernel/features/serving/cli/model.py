@@ -47,6 +47,12 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
         "--function", default="predict", help="function to call in a .py file (default: predict)"
     )
     add.add_argument("--batched", action="store_true", help="the function takes a list of rows")
+    add.add_argument(
+        "--task", default="", help="a Hugging Face model's pipeline (default: its own)"
+    )
+    add.add_argument(
+        "--options", type=json_object, metavar="JSON", help='its arguments, such as {"top_k": 3}'
+    )
     listing = verbs.add_parser("list", help="list the versions of one model or all models")
     listing.add_argument("name", nargs="?", metavar="NAME")
     use = verbs.add_parser("use", help="switch versions, or split traffic between them")
@@ -88,6 +94,10 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     take_json((add, listing, use, importing, export, serve))
 
 
+def json_object(text: str) -> dict[str, Any]:
+    return {**json.loads(text)}  # argparse reports the ValueError or TypeError
+
+
 def run(arguments: argparse.Namespace) -> int:
     from vgd_kernel.features.serving.registry import Registry
 
@@ -119,6 +129,7 @@ def _versions(registry: Registry, arguments: argparse.Namespace) -> list[Version
         added = add_source(
             registry, name or Path(source).stem, source, metrics=metrics, features=features,
             function=arguments.function, batched=arguments.batched, trust=arguments.trust,
+            task=arguments.task, options=arguments.options,
         )  # fmt: skip
         return [added]
     if arguments.verb == "import":

@@ -32,7 +32,8 @@ class Predict(NodeWithCredentials):
     Register it first: `vgd model add churn.onnx --name churn`.
 
     **Input**: `payload` is one row (an object of features, a list of numbers, a string), or several
-    (a list of rows, a DataFrame, an array).
+    (a list of rows, a DataFrame, an array). For a Hugging Face model, an image or a recording is
+    the contents of its file, and a table has the column `text`, `image` or `audio`.
 
     **Output**: `payload` is the prediction, a list for several rows. `msg.prediction` has the
     `model`, its `version`, the `input`, and further outputs such as `probabilities`.
@@ -208,5 +209,6 @@ async def predict_column(
 
 def _cell(value: Any, response: Prediction) -> Any:
     """Unwrap the single value of a tensor's row."""
-    is_wrapped = response.model_type != "python" and isinstance(value, list) and len(value) == 1
+    is_tensor = response.model_type not in ("python", "huggingface")
+    is_wrapped = is_tensor and isinstance(value, list) and len(value) == 1
     return value[0] if is_wrapped else value

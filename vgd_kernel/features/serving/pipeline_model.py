@@ -1,0 +1,231 @@
+"""Serves a Hugging Face model with a transformers pipeline, from safetensors and without its code.
+
+Rows are predicted one at a time, so that padding cannot make a result depend on its batch.
+"""
+
+import base64
+import io
+import json
+import re
+import tempfile
+import zipfile
+from collections.abc import Mapping
+from contextlib import ExitStack
+from importlib.util import find_spec
+from pathlib import Path
+from typing import Any
+
+import numpy as np
+
+from vgd_kernel.features.serving.errors import brief
+from vgd_kernel.features.serving.huggingface_model import architecture_of
+from vgd_kernel.features.serving.pipeline_inputs import INPUTS, arguments_of
+from vgd_kernel.features.serving.rows import Outputs, Rows
+from vgd_kernel.features.serving.versions import Signature, Tensor
+from vgd_kernel.model.errors import FlowError, PlatformError
+
+MANIFEST = "vgd_pipeline.json"
+"""The member of an archive that holds the task and the options of its pipeline."""
+
+_MODEL_FILE = re.compile(r"model(-\d+-of-\d+)?\.safetensors|[\w.-]+\.(json|txt|model|codes|jinja)")
+_HUB_TASKS = {
+    "sentence-similarity": "feature-extraction",
+    "text-ranking": "text-classification",
+    "text-to-speech": "text-to-audio",
+    "image-to-text": "image-text-to-text",
+}
+"""The hub's names of tasks for which transformers has another."""
+
+_TEXT = Tensor("text", "BYTES", (-1,))
+_SCORE = Tensor("score", "FP32", (-1,))
+_LABELS = (Tensor("label", "BYTES", (-1,)), _SCORE, Tensor("scores", "BYTES", (-1,)))
+
+
+def is_model_file(name: str) -> bool:
+    """Return whether a file is data that a pipeline reads; an adapter would name another model."""
+    return bool(_MODEL_FILE.fullmatch(name)) and name != "adapter_config.json"
+
+
+def is_pipeline(content: bytes) -> bool:
+    try:
+        with zipfile.ZipFile(io.BytesIO(content)) as archive:
+            return MANIFEST in archive.namelist()
+    except zipfile.BadZipFile:
+        return False
+
+
+def manifest(config: Mapping[str, Any], task: str, options: Mapping[str, Any]) -> bytes:
+    """Check that transformers can run a model, and return the content of its `MANIFEST`.
+
+    Raises:
+        VgdError: The extra is missing, the model needs its own code, or the task does not fit.
+    """
+    architecture = architecture_of(config)
+    model_class = getattr(_transformers(), architecture, None)
+    if not hasattr(model_class, "config_class"):
+        raise FlowError(
+            f"transformers does not have the architecture {config.get('architectures')}, and a "
+            "model's own code is never run. Upgrade transformers, or export the model to ONNX."
+        )
+    # With another task's head, which has no weights, the results would be random.
+    tasks = [each for each in INPUTS if _fits(model_class, each)]
+    task = _HUB_TASKS.get(task, task) or next(iter(tasks), "")
+    if task not in tasks:
+        raise FlowError(
+            f'transformers has no pipeline "{task}" for a {architecture}. Use --task to choose '
+            f"one that it has ({', '.join(tasks) or 'none'}), or add a .py file that runs it."
+        )
+    if task.startswith("zero-shot") and "candidate_labels" not in options:
+        raise FlowError(
+            "A zero-shot model needs its labels. Add it with options such as "
+            '{"candidate_labels": ["billing", "bug"]}.'
+        )
+    try:
+        return json.dumps({"task": task, "options": dict(options)}, sort_keys=True).encode()
+    except TypeError as error:
+        raise FlowError(f"The options must be JSON values: {brief(error)}.") from None
+
+
+def _transformers() -> Any:
+    if not all(map(find_spec, ("transformers", "torch", "av"))):
+        raise PlatformError(
+            "This model needs transformers and PyTorch. Run pip install "
+            '"visualgriddev[transformers]"'
+        )
+    import transformers
+
+    return transformers
+
+
+def _fits(model_class: Any, task: str) -> bool:
+    from transformers.pipelines import SUPPORTED_TASKS
+
+    if task.endswith("feature-extraction"):  # it needs no head
+        main_input = "input_ids" if INPUTS[task] == ("text",) else "pixel_values"
+        return bool(model_class.main_input_name == main_input)
+    for auto_class in SUPPORTED_TASKS.get(task, {}).get("pt", ()):
+        classes = auto_class._model_mapping.get(model_class.config_class, ())
+        if model_class in (classes if isinstance(classes, tuple) else (classes,)):
+            return True
+    return False
+
+
+class PipelineModel:
+    """A pipeline. A row is its input, or an object with the task's `INPUTS`."""
+
+    def __init__(self, content: bytes) -> None:
+        """Load the archive.
+
+        Raises:
+            VgdError: The extra is missing, or the files do not load.
+        """
+        transformers = _transformers()
+        with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as folder:
+            try:
+                _extract(content, Path(folder))
+                settings = json.loads(Path(folder, MANIFEST).read_bytes())
+                self._task: str = settings["task"]
+                inputs = tuple(Tensor(name, "BYTES", (-1,)) for name in INPUTS[self._task])
+                self._pipeline = transformers.pipeline(
+                    self._task,
+                    folder,
+                    trust_remote_code=False,
+                    model_kwargs={"use_safetensors": True},
+                )
+            except Exception as error:  # noqa: BLE001 - transformers raises all kinds
+                raise FlowError(f"Could not load the model: {brief(error)}.") from None
+        self._options = self._default_options() | settings["options"]
+        self.signature = Signature(inputs, self._outputs())
+
+    def __call__(self, rows: Rows) -> Outputs:
+        sampling_rate = getattr(self._pipeline.feature_extractor, "sampling_rate", 0)
+        results = []
+        for row in rows:
+            with ExitStack() as stack:
+                arguments = arguments_of(row, self._task, sampling_rate, stack)
+                results.append(self._named(self._pipeline(*arguments, **self._options)))
+        names = [output.name for output in self.signature.outputs]
+        return {name: [_plain(result[name]) for result in results] for name in names}
+
+    def _default_options(self) -> dict[str, Any]:
+        """Return the options that give complete results, also for long inputs."""
+        match self._task:
+            case "text-classification":
+                return {"top_k": None, "truncation": True}
+            case "feature-extraction":
+                return {"truncation": True}
+            case "token-classification":  # whole words, from overlapping windows
+                return {"aggregation_strategy": "first", "stride": 32}
+            case "automatic-speech-recognition" if self._pipeline.type == "seq2seq_whisper":
+                return {"return_timestamps": True}  # required for more than 30 seconds
+        return {}
+
+    def _outputs(self) -> tuple[Tensor, ...]:
+        task = self._task
+        if task == "token-classification":
+            return (Tensor("entities", "BYTES", (-1,)),)
+        if task == "text-classification" and self._pipeline.model.config.num_labels == 1:
+            return (_SCORE,)
+        if task.endswith("classification"):
+            return _LABELS
+        if task == "feature-extraction":
+            return (Tensor("embedding", "FP32", (-1, -1)),)
+        if task == "automatic-speech-recognition":
+            return _TEXT, Tensor("chunks", "BYTES", (-1,))
+        if task in ("text-generation", "image-text-to-text"):
+            return (_TEXT,)
+        return (Tensor("output", "BYTES", (-1,)),)
+
+    def _named(self, result: Any) -> dict[str, Any]:
+        """Return a pipeline's result for one row by the names of the outputs."""
+        match name := self.signature.outputs[0].name:
+            case "label" | "score":
+                if isinstance(result, dict):  # of zero-shot text classification
+                    scores = dict(zip(result["labels"], result["scores"], strict=True))
+                else:
+                    scores = {each["label"]: each["score"] for each in result}
+                label = max(scores, key=scores.__getitem__)
+                return {"label": label, "score": scores[label], "scores": scores}
+            case "embedding":
+                mean = np.mean(result[0], axis=0)
+                return {"embedding": mean / np.linalg.norm(mean)}
+            case "text" if self._task == "automatic-speech-recognition":
+                return {"text": result["text"].strip(), "chunks": result.get("chunks", [])}
+            case "text":
+                return {"text": result[0]["generated_text"]}
+        return {name: result}
+
+
+def _extract(content: bytes, folder: Path) -> None:
+    """Unpack a model, without the settings with which it could still load code or a pickle."""
+
+    def without_loaders(settings: dict[str, Any]) -> dict[str, Any]:
+        # an "attn_implementation" can name a repository with a kernel
+        return {
+            key: value
+            for key, value in settings.items()
+            if "_implementation" not in key and key != "transformers_weights"
+        }
+
+    with zipfile.ZipFile(io.BytesIO(content)) as archive:
+        archive.extractall(folder, filter(is_model_file, archive.namelist()))
+    config = folder / "config.json"
+    settings = json.loads(config.read_bytes(), object_hook=without_loaders)
+    settings.pop("configuration_files", None)  # they would replace this one
+    config.write_text(json.dumps(settings), "utf-8")
+    if (index := folder / "model.safetensors.index.json").exists():
+        for shard in json.loads(index.read_bytes())["weight_map"].values():
+            if not (is_model_file(shard) and shard.endswith(".safetensors")):
+                raise ValueError(f"its weights in {shard} are not safetensors")
+
+
+def _plain(value: Any) -> Any:
+    """Return a result as JSON data, in which an image such as a mask is a PNG file in Base64."""
+    if isinstance(value, dict):
+        return {key: _plain(each) for key, each in value.items()}
+    if isinstance(value, list | tuple):
+        return list(map(_plain, value))
+    if hasattr(value, "getbands"):
+        value.save(buffer := io.BytesIO(), "PNG")
+        return base64.b64encode(buffer.getvalue()).decode()
+    return value.tolist() if hasattr(value, "tolist") else value
