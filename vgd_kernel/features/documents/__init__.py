@@ -10,6 +10,7 @@ session as untrusted; after that, an agent's tool that changes something needs a
 - `vectors`: the store (`vectors.store`), search by vector (`vectors.nearest`) and by words
   (`vectors.keyword_search`), and the local embedding and reranking models (`vectors.encoders`).
 - `attachments`: reads a document that is attached to a chat.
+- `table_scores`: scores a table of answers, for *evaluate*.
 - `notebook`: the same store as a Python object.
 """
 

@@ -162,15 +162,15 @@ class Evaluate(Node):
 
     async def _score_table(self, ctx: Context, msg: Message) -> Message:
         def score() -> tuple[Message, list[str]]:
-            from vgd_kernel.features.documents.nodes import _table_scores  # imports pandas
+            from vgd_kernel.features.documents import table_scores  # imports pandas
 
             table, usage = to_frame(table_payload(msg)), part_of(msg, "usage_by_column")
             answers = list(dict.fromkeys(self.answers))
-            scores = _table_scores.score_table(table, self.expected, answers, usage)
+            scores = table_scores.score_table(table, self.expected, answers, usage)
             title = "Accuracy by class" if self.evaluation == DEFAULT_TITLE else self.evaluation
-            figure = _table_scores.chart(title, scores)
+            figure = table_scores.chart(title, scores)
             results = {**scores, "payload": scores[self.result], "figure": figure}
-            return results, _table_scores.captions(scores["summary"])
+            return results, table_scores.captions(scores["summary"])
 
         results, captions = await asyncio.to_thread(score)
         ctx.display({MIME: results["figure"], "text/plain": "\n".join(captions)})
