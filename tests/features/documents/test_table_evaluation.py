@@ -5,6 +5,7 @@ from decimal import Decimal
 import pandas as pd
 import plotly.graph_objects as go
 import pytest
+from model_server import ModelServer
 
 from vgd_kernel import Flow
 from vgd_kernel.features.documents.nodes.evaluate import report
@@ -95,3 +96,21 @@ def test_a_retrieval_score_that_was_not_measured_has_no_label():
     run = {"label": "", "k": 5, "questions": 1, "time": "", "recall": 1}
     cited = report("", [run | {"run": 1}, run | {"run": 2, "cited": 0}])["data"][1]
     assert (cited["y"], cited["texttemplate"]) == ([None, 0], ["", "%{y:.0%}"])
+
+
+@pytest.mark.integration
+def test_two_chained_model_steps_are_compared_with_their_own_usage():
+    with ModelServer() as server:
+        server.script('{"category": "bug"}', "billing")
+        flow = Flow()
+        model = flow.chat_model(provider="llamacpp", url=server.url, model="small")
+        scores = (
+            flow.inject([{"text": "It crashes.", "label": "bug"}])
+            .classify(["bug", "billing"], model=model, column="text", answer_column="a")
+            .chat("Name the topic.", model=model, column="text", answer_column="b")
+            .evaluate(expected="label", answers=["a", "b"])
+        )
+        flow.run(wait=True)
+        summary = scores.output()
+    assert rows(summary[["accuracy", "model"]]) == [[1, "small"], [0, "small"]]
+    assert all(summary["input_tokens"] > 0)
