@@ -94,7 +94,7 @@ class VgdError(Exception):
     """The rows of a table that caused it, if they are known."""
 
     original_type: str = ""
-    """The class name of an error in another process that this one stands for."""
+    """The type of the error that this one stands for, in another process or on a server."""
 
     @cached_property
     def seen(self) -> str:

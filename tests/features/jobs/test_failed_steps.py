@@ -3,6 +3,8 @@
 import os
 
 import pytest
+from aiohttp import web
+from aiohttp.test_utils import TestServer
 from sample_workflow import write_notebook
 
 from vgd_kernel import Flow
@@ -12,6 +14,14 @@ from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = pytest.mark.asyncio
+
+
+async def failure_of_job(flow, folder):
+    flow.save(target := folder / "a.flow.json")
+    runner = Runner(FLOW_COMMAND, dict(os.environ))
+    with pytest.raises(TargetError) as failure:
+        await runner.run(target, {}, run="r", folder=folder / "run", progress=lambda _: None)
+    return failure.value.step, failure.value.original_type
 
 
 @pytest.mark.integration
@@ -25,11 +35,15 @@ async def test_the_type_of_the_users_error_crosses_all_processes(kind, tmp_path)
         flow.add("inject") >> flow.add("python", name="load", code="{}['total']")
     if kind == "sandboxed python":
         flow.add("sandbox")
-    flow.save(target := tmp_path / "a.flow.json")
-    runner = Runner(FLOW_COMMAND, dict(os.environ))
-    with pytest.raises(TargetError) as failure:
-        await runner.run(target, {}, run="r", folder=tmp_path / "run", progress=lambda _: None)
-    assert (failure.value.step, failure.value.original_type) == ("load", "KeyError")
+    assert await failure_of_job(flow, tmp_path) == ("load", "KeyError")
+
+
+@pytest.mark.integration
+async def test_the_status_of_an_api_is_the_type_of_the_error(tmp_path):
+    async with TestServer(web.Application()) as server:
+        flow = Flow()
+        flow.read_api(str(server.make_url("/orders")), name="load")
+        assert await failure_of_job(flow, tmp_path) == ("load", "HTTP 404 Not Found")
 
 
 async def test_the_run_and_its_notification_have_them(schedule, runner, sent, finished):

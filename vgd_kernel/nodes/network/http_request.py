@@ -461,7 +461,9 @@ class Requester:
         if has_failed:
             address = without_user(answer.url).partition("?")[0]  # the query may hold a key
             ctx.status("red", "ring", f"HTTP {answer.status}")
-            ctx.error(FlowError(f"{address} responded with HTTP {answer.status}."), msg)
+            failure = FlowError(f"{address} responded with HTTP {answer.status}.")
+            failure.original_type = f"HTTP {answer.status}"  # for the failure email of a job
+            ctx.error(failure, msg)
             return
         if self._open == 1:
             ctx.status()

@@ -3,6 +3,8 @@
 import json
 import logging
 
+from vgd_kernel.features.jobs.model import Job
+from vgd_kernel.features.jobs.store.jobs import JobTable
 from vgd_kernel.services.telemetry import logs
 from vgd_kernel.services.telemetry.snapshot import Sample
 from vgd_kernel.settings import read_settings
@@ -37,6 +39,15 @@ async def test_the_metrics_stand_behind_those_of_jupyter(jp_fetch, keeper):
     assert ours.endswith(b'# TYPE vgd_flow_up gauge\nvgd_flow_up{flow="plant"} 1\n')
     assert both.endswith(ours)
     assert b"kernel_currently_running" in both
+
+
+async def test_a_job_has_metrics(jp_fetch, keeper):
+    platform = await keeper.get()
+    job = Job(id="j", name="daily", target="a.ipynb", created=0, paused=True)
+    platform.store[JobTable].put(job, due=None)
+    await platform.collector.collect()
+    metrics = (await jp_fetch("vgd/api/metrics")).body
+    assert b'vgd_job_paused{job_id="j",job_name="daily"} 1\n' in metrics
 
 
 def test_a_json_log_keeps_the_level_of_the_server(jp_serverapp, tmp_path, monkeypatch, capsys):

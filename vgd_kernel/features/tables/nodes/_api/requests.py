@@ -101,11 +101,12 @@ class ApiClient:
                 answer = await self._follow_redirects(request)
             except RequestError as error:
                 cause, details = str(error), "Check the URL and the network."
+                kind = error.name
                 is_transient = error.code in _TRANSIENT
             else:
                 if 200 <= answer.status < 300:
                     return answer
-                cause = f"HTTP {answer.status} {responses.get(answer.status, '')}".strip()
+                cause = kind = f"HTTP {answer.status} {responses.get(answer.status, '')}".strip()
                 details = self._explain(answer)
                 is_transient = answer.status == 429 or answer.status >= 500
                 requested_s = parse_retry_after(answer.headers.get("retry-after", ""), time.time())
@@ -117,7 +118,9 @@ class ApiClient:
             self.on_retry(f"{page}: {cause}. Retrying in {delay_s:.0f} s.")
             await asyncio.sleep(delay_s)
         failed = f"failed {attempt + 1} times" if attempt else "failed"
-        raise FlowError(f"{page} {failed}: {cause}. {details}".strip())
+        failure = FlowError(f"{page} {failed}: {cause}. {details}".strip())
+        failure.original_type = kind  # for the failure email of a job
+        raise failure
 
     async def _follow_redirects(self, request: Request) -> HttpAnswer:
         # the HTTP client would pass on every header but Authorization, such as X-API-Key
