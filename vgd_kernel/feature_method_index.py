@@ -20,7 +20,7 @@ METHODS = {
     "vgd_kernel.features.ai.notebook.deployment_methods": "chat",
     "vgd_kernel.features.healing.notebook.deployment_methods": "healing",
     "vgd_kernel.features.history.notebook.deployment_methods": "recorded_messages message_history",
-    "vgd_kernel.features.hub.notebook.deployment_methods": "share unshare",
+    "vgd_kernel.features.hub.notebook.deployment_methods": "share share_pages unshare",
     "vgd_kernel.features.agents.notebook.flow_methods": "offer",
     "vgd_kernel.features.ai.notebook.flow_methods": "chat to_langgraph _graph_entry _model_fields",
     "vgd_kernel.features.assistants.notebook.flow_methods": "_proposal assist _show_proposal",

@@ -896,14 +896,15 @@ class _SharedMethods:
         Example: ``flow.read_table("sales.csv")``
         """
     def report(
-        self, /, title: str = "", *, order: Nodes | None = None, text: str = "", columns: int = 2,
-        rows: int = 50, decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
-        wait: float | str | timedelta = 30, description: str | None = None,
-        disabled: bool | None = None, wait_for_inputs: bool | None = None,
-        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, title: str = "", *, order: Nodes | None = None, url: str = "",
+        public: bool = False, text: str = "", columns: int = 2, rows: int = 50,
+        decimal: Literal[".", ","] = ".", pdf: bool = False, path: StrPath = "",
+        wait: float | str | timedelta = 30, units: Mapping[str, str] | None = None,
+        password: str | None = None, description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Creates a report from the charts, tables, text and numbers that are wired into it.
 

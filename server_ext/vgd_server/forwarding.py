@@ -80,6 +80,7 @@ class Forwarder:
         *,
         url: URL | None = None,
         on_success: Callable[[bytes], Awaitable[None]] | None = None,
+        is_static: bool = False,
     ) -> None:
         """Forward a request to another server, and send its response to the client.
 
@@ -89,6 +90,7 @@ class Forwarder:
             headers: The headers that identify the user.
             url: The target URL. Defaults to the same path on that server.
             on_success: Gets the body of a successful response before the client does.
+            is_static: The response is a file, which keeps its compression and its cache lifetime.
 
         Raises:
             PeerError: The server is not responding.
@@ -96,6 +98,10 @@ class Forwarder:
         import aiohttp  # most servers never forward
 
         request = handler.request
+        passed = list(PASSED)
+        if is_static:
+            headers = {**headers, "Accept-Encoding": request.headers.get("Accept-Encoding", "")}
+            passed += ["Cache-Control", "Content-Encoding", "Vary"]
         try:
             async with self.session().request(
                 request.method,
@@ -108,6 +114,7 @@ class Forwarder:
                 },
                 timeout=aiohttp.ClientTimeout(total=ANSWER_S),
                 allow_redirects=False,
+                auto_decompress=not is_static,
             ) as answer:
                 body = await answer.read()
         except (aiohttp.ClientError, TimeoutError) as error:
@@ -116,7 +123,7 @@ class Forwarder:
             await on_success(body)
         handler.set_status(answer.status)
         handler.change_header = answer.headers.get(CHANGE, "")
-        for name in PASSED:
+        for name in passed:
             if name in answer.headers:
                 handler.set_header(name, answer.headers[name])
         await handler.finish(body or None)

@@ -504,7 +504,7 @@ components:
       properties:
         id: {type: string}
         space: {type: string, description: The space that contains the item.}
-        kind: {enum: [report, job, deployment, flow]}
+        kind: {enum: [report, job, deployment, flow, page]}
         name: {type: string}
         title: {type: string, description: "For a job, its name when it was shared. Otherwise the same as `name`."}
         to: {type: string}

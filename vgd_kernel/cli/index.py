@@ -70,7 +70,7 @@ COMMANDS: dict[str, tuple[str, str] | None] = {
     'vgd_kernel.features.nodered.cli.serve_flows': None,
     'vgd_kernel.features.servers.cli.serve_join': None,
     'vgd_kernel.features.servers.cli.servers': ('servers', 'show the servers that share state and their leader; add and remove servers'),
-    'vgd_kernel.features.hub.cli.share': ('share', 'share a report, job, deployment or flow with a JupyterHub user or group'),
+    'vgd_kernel.features.hub.cli.share': ('share', 'share a report, page, job, deployment or flow with a JupyterHub user or group'),
     'vgd_kernel.features.nodered.cli.share_process': None,
     'vgd_kernel.cli.shutdown': None,
     'vgd_kernel.features.hub.cli.space': ('space', "list, unlock or remove spaces whose owner has left the JupyterHub; run this on the service's machine"),

@@ -75,6 +75,11 @@ export class Hub extends SideStore<HubFacts> {
     const { reports, user } = this.getSnapshot();
     return `${reports}${encodeURIComponent(space || user).replaceAll('%40', '@')}/${job}`;
   }
+
+  /** The address of a deployment's live reports and forms. */
+  pagesOf(space: string, deployment: string): string {
+    return this.reportOf(space, deployment).replace(/reports(?=\/[^/]+\/[^/]+$)/, 'pages');
+  }
 }
 
 export const HubContext = createContext<Hub | null>(null);

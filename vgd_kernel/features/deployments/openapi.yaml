@@ -1087,7 +1087,8 @@ components:
             properties:
               node: {type: string, description: The node ID. Empty if only the worker knows the route.}
               name: {type: string, description: Name of the node.}
-              kind: {enum: [http, websocket, chat, dashboard, offer, questions]}
+              kind: {enum: [http, websocket, chat, dashboard, report, form, offer, questions]}
+              path: {type: string, description: "Only for a report or form: the path in its node, as `POST /pages` takes it."}
               method: {type: string, description: Uppercase; empty for WebSockets and published tools.}
               url: {type: string, description: "May contain parameters, such as /orders/:id."}
         url_notes: {type: array, items: {type: string}, description: Explanations for URLs with a nondefault port or path.}

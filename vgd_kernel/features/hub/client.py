@@ -40,7 +40,8 @@ class HubCalls(JobCalls):
         """Share an item in this space, or change the recipient's access; return the share.
 
         Args:
-            kind: ``report``, ``job``, ``deployment`` or ``flow``.
+            kind: ``report``, ``job``, ``deployment``, ``flow``, or ``page`` for all pages of a
+                deployment.
             name: The job ID or name, the deployment name, or the flow path.
             to: A username or ``@GROUP``.
             may: ``look``, ``run`` or ``edit``; never more than the recipient's role allows.
@@ -76,7 +77,7 @@ class HubCalls(JobCalls):
     def _item_query(self, kind: Kind, name: str) -> dict[str, str]:
         if kind in ("report", "job"):
             return {"kind": "job", "name": self.find_job(name)["id"]}
-        return {"kind": kind, "name": name}
+        return {"kind": "deployment" if kind == "page" else kind, "name": name}
 
     def confirm_shares(self, kind: Kind, name: str, to: str = "") -> list[Json]:
         """Let an item's shares from an earlier release show data and released values.

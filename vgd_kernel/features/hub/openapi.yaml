@@ -131,7 +131,7 @@ paths:
               required: [kind, name, to]
               additionalProperties: false
               properties:
-                kind: {enum: [report, job, deployment, flow]}
+                kind: {enum: [report, job, deployment, flow, page]}
                 name: {type: string, description: "The job ID, deployment name or flow path."}
                 to: {type: string, description: A username or @GROUP.}
                 may: {enum: [look, run, edit], default: look}

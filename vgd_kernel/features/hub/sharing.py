@@ -12,7 +12,7 @@ from typing import Any, Literal, get_args
 
 from pydantic import BaseModel, ConfigDict, Field, model_serializer
 
-Kind = Literal["report", "job", "deployment", "flow"]
+Kind = Literal["report", "job", "deployment", "flow", "page"]
 Level = Literal["look", "run", "edit"]
 
 KINDS: tuple[Kind, ...] = get_args(Kind)
@@ -20,7 +20,11 @@ LEVELS: tuple[Level, ...] = get_args(Level)
 """Each includes those before it."""
 
 Thing = tuple[Kind, str]
-"""A kind and a name: the id of a job (for its report, too), a deployment's name, a flow's path."""
+"""A kind and a name: a job's id (also for its report), a deployment's name (also for its pages),
+or a flow's path."""
+
+OWNERS: Mapping[Kind, Kind] = {"report": "job", "page": "deployment"}
+"""The kinds that are only the results of an item, each with the kind of that item."""
 
 Grants = dict[Thing, frozenset[str]]
 
@@ -47,10 +51,11 @@ class SharePlan(BaseModel):
         """Return the permissions that the share grants.
 
         Viewing a report reveals nothing else about its job, but running or editing it applies to
-        the job. A flow runs as the deployment with the same name.
+        the job. A flow runs as the deployment with the same name. A share of pages opens no route
+        of the API, only the deployment's live reports and, with ``run``, its forms.
         """
-        if self.kind == "deployment":
-            return {("deployment", self.name): _permissions("deployments", self.may)}
+        if self.kind in ("deployment", "page"):
+            return {(self.kind, self.name): _permissions("deployments", self.may)}
         if self.kind == "flow":
             file = {"flows:read", "flows:change"} if self.may == "edit" else {"flows:read"}
             grants: Grants = {("flow", self.name): frozenset(file)}

@@ -20,6 +20,7 @@ ambiguous values stay text. Its warnings travel with the message to the report.
   it uses the last message from a run.
 - `nodes._planning`: how nodes reach `plan`. `settings`: when it applies, and its limits.
 - `nodes._figure`: charts. `nodes._page`: the HTML of a report. `pdf`: prints it with Chromium.
+- `pages`: live reports and forms in a browser. `nodes._page_node` serves them.
 - `columns`: ``col``, formulas as Python expressions. `sugar`: the node methods that take them.
 - `publishing`: the service through which nodes write reports and files.
 - `empty_lists`: tables without rows whose columns or types are unknown, also for *sql*.

@@ -10,6 +10,7 @@ from vgd_kernel.features.tables.model import Publishing
 from vgd_kernel.features.tables.nodes._formats.options import Options
 from vgd_kernel.features.tables.nodes._formats.writing import Style, write
 from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._page.layout import Layout, view_of
 from vgd_kernel.features.tables.nodes._page.page import page_html
 from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 
@@ -22,6 +23,4 @@ def write_table(table: Any, path: Path, publishing: Publishing) -> list[str]:
 def chart_page(figure: Any, title: str, moment: datetime.datetime) -> str:
     """Return an HTML page with one chart, which opens without a network."""
     tiles = tiles_of(figure, "", rows=0, decimal=".")
-    return page_html(
-        tiles, title=title, text="", warnings=(), moment=moment, columns=1, decimal="."
-    )
+    return page_html(view_of(tiles, (), Layout(title, "", columns=1, decimal=".")), moment)

@@ -16,7 +16,7 @@ from vgd_kernel.engine.execution.shared_state import Offer
 from vgd_kernel.engine.state.contexts import GLOBAL
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.services.inspection.questions import Ask, Questions, ReadOnly
-from vgd_kernel.toolkit.net.http import HttpServer
+from vgd_kernel.toolkit.net.http import PAGE_KEY, HttpServer
 from vgd_kernel.toolkit.telemetry.faults import Fault, failures, summarize
 from vgd_kernel.toolkit.values.preview import preview
 from vgd_kernel.toolkit.values.serialize import from_jsonable
@@ -131,12 +131,15 @@ def listening_questions(run: Callable[[], Run]) -> Mapping[str, Ask]:
                 "The flow serves no pages. Check whether its dashboard nodes show a problem."
             )
         host, port = server.direct_address
-        return {
+        address = {
             "machine": socket.gethostname(),
             "host": host,
             "port": port,
             "root": server.settings.http_node_root,
         }
+        if page_key := run().shared_state.offers.get(node, {}).get(PAGE_KEY):
+            address["key"] = page_key.answer()
+        return address
 
     return {"run.http": http}
 

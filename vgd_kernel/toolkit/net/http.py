@@ -17,6 +17,9 @@ from vgd_kernel.toolkit.security.guard import NO_GUARD, Guard, guard_of
 MAX_UNSENT_BYTES = 16 * 1024 * 1024
 """A client that lags further counts as disconnected. A model writes 1 KB per second."""
 
+PAGE_KEY = "x-vgd-page-key"
+"""The query (``ctx.offer``) for a page's key, and the header in which a proxy sends it."""
+
 
 def _nothing() -> None:
     """The default callback."""

@@ -19,6 +19,8 @@ from vgd_kernel.toolkit.net.offer_address import address_of_entry
 _QUESTIONS = ("agent", "ask a person", "langgraph")
 _DASHBOARDS = {"ui-base": "dashboard", "ui_tab": "ui", "worldmap": "worldmap"}
 """Community node types that serve a page, with its default path."""
+PAGE_TYPES = ("report", "form")
+"""Node types that serve a page if they have a URL. Each is also the kind of its route."""
 _TYPES = ("http in", "websocket-listener", "chat in", "offer", *_QUESTIONS)
 
 
@@ -28,8 +30,8 @@ class Route:
 
     Attributes:
         claim: The requests that it matches.
-        kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``offer`` or ``questions``; empty
-            for a node's internal route.
+        kind: ``http``, ``websocket``, ``chat``, ``dashboard``, ``report``, ``form``, ``offer`` or
+            ``questions``; empty for a node's internal route.
         node: Its node's ID; empty if only the worker has reported the route.
         labels: The worker labels that its partition requires.
     """
@@ -73,6 +75,8 @@ def declared_routes(
 
 
 def serves_http(entry: Entry) -> bool:
+    if has_type(entry, *PAGE_TYPES):
+        return bool(entry.get("url"))
     return entry["type"] in _DASHBOARDS or has_type(entry, *_TYPES)
 
 
@@ -98,6 +102,8 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
     elif type in _QUESTIONS and text("url").strip():
         yield "questions", Claim("http", "GET", prefix(text("url")) or "/")
         yield "questions", Claim("http", "POST", f"{prefix(text('url'))}/:id")
+    elif type in PAGE_TYPES and text("url"):
+        yield type, Claim("app", "", prefix(text("url")))
     elif type in _DASHBOARDS:
         yield "dashboard", Claim("app", "", prefix(text("path") or _DASHBOARDS[type]))
 

@@ -20,6 +20,7 @@ from typing import TYPE_CHECKING, Any
 from vgd_kernel.features.deployments.errors import RouteConflictError
 from vgd_kernel.features.deployments.gateway.ports import Ports
 from vgd_kernel.features.deployments.gateway.route_table import (
+    PAGE_TYPES,
     Route,
     RouteTable,
     Row,
@@ -465,7 +466,7 @@ class Gateway:
                     base += (prefix := qualified_prefix(name))
                     text = f"{claim} belongs to {taker}, so this one is served under {prefix}."
                     addresses.note(text, fix="Change one of the paths." if is_fault else "")
-                addresses.urls.append(_url_of(row.route, base))
+                addresses.urls.append(_url_of(row.route, base, self._root))
         text, is_fault = self._port_note() or ("", False)
         if text:
             addresses.note(text, fix="Free the port, or set VGD_HTTP_PORT." if is_fault else "")
@@ -550,16 +551,19 @@ class Gateway:
         return copies[first:] + copies[:first]
 
 
-def _url_of(route: Route, base: str) -> dict[str, str]:
-    is_page = route.kind in ("chat", "dashboard")
+def _url_of(route: Route, base: str, root: str) -> dict[str, str]:
+    is_page = route.kind in ("chat", "dashboard", *PAGE_TYPES)
     url = base + route.claim.path + ("/" if is_page else "")
-    return {
+    address = {
         "node": route.node,
         "name": route.name,
         "kind": route.kind,
         "method": "GET" if is_page else route.claim.method,
         "url": url.replace("http", "ws", 1) if route.kind == "websocket" else url,
     }
+    if route.kind in PAGE_TYPES:
+        address["path"] = route.claim.path.removeprefix(root)
+    return address
 
 
 def _too_old(link: Link) -> str:

@@ -29,6 +29,7 @@ from yarl import URL
 
 from vgd_kernel.model.errors import PeerError, VgdError
 from vgd_kernel.services.server_discovery import ServerPlace
+from vgd_kernel.toolkit.net.http import PAGE_KEY
 
 if TYPE_CHECKING:
     import aiohttp
@@ -64,10 +65,12 @@ class Upstream:
     Attributes:
         url: The base URL, without a trailing slash.
         headers: Identify the user to another server; empty for a flow's own port.
+        page_key: Opens a live report or a form, whatever its own access rules.
     """
 
     url: str
     headers: Mapping[str, str] = field(default_factory=dict)
+    page_key: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -139,10 +142,15 @@ class PageProxy(websocket.WebSocketHandler):
         try:
             upstream, url = await self._find(ticket)
             place = ServerPlace(upstream.url, "")
+            headers = dict(upstream.headers)
+            if upstream.page_key:
+                headers[PAGE_KEY] = upstream.page_key
             if self.request.headers.get("Upgrade", "").lower() != "websocket":
-                await forwarder.forward(self, place, upstream.headers, url=url)
+                await forwarder.forward(
+                    self, place, headers, url=url, is_static=path.endswith(".js")
+                )
                 return
-            self._source = await forwarder.connect(self, place, upstream.headers, url=url)
+            self._source = await forwarder.connect(self, place, headers, url=url)
         except PeerError:
             raise web.HTTPError(503, "The flow is not running.") from None
         except VgdError as error:

@@ -36,6 +36,7 @@ class KernelPort(Body):
     host: str
     port: int = Field(ge=1, le=65535)
     root: str = "/"
+    key: str = Field(default="", pattern="^[0-9a-f]*$")
 
 
 class PageBody(Body):
@@ -77,7 +78,8 @@ class PagesHandler(VGDHandler):
         # never the address that the request names: a ticket leads to this machine alone
         own = self.settings["vgd_settings"]().network.http_host
         host = own if listening["host"] == own else "127.0.0.1"
-        upstream = Upstream(_origin(ANY_ADDRESS.get(host, host), listening["port"]))
+        origin = _origin(ANY_ADDRESS.get(host, host), listening["port"])
+        upstream = Upstream(origin, page_key=listening["key"])
         return below_root(listening, body.path), partial(_always, upstream)
 
     async def _of_deployment(self, body: PageBody) -> tuple[str, Find]:
@@ -124,11 +126,16 @@ async def _always(upstream: Upstream) -> Upstream:
 async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
     deployments = platform[Deployments]
     listening = await deployments.ask(body.deployment, "run.http", {"node": body.node})
+    url = _deployed_url(deployments, body, listening)
+    return Upstream(url, page_key=listening.get("key", ""))
+
+
+def _deployed_url(deployments: Deployments, body: PageBody, listening: Mapping[str, Any]) -> str:
     host = listening["host"]
     if listening["machine"] == socket.gethostname():
-        return Upstream(_origin(ANY_ADDRESS.get(host, host), listening["port"]))
+        return _origin(ANY_ADDRESS.get(host, host), listening["port"])
     if is_loopback(host) and (base := deployments.gateway.base_of(body.deployment)):
-        return Upstream(base)
+        return base
     if is_loopback(host):
         raise FlowError(
             f'"{body.deployment}" runs on {listening["machine"]} and listens only on {host}, '
@@ -139,7 +146,7 @@ async def deployed_upstream(platform: Platform, body: PageBody) -> Upstream:
         names = str(deployments.describe(body.deployment)["worker"]).split(", ")
         cards = [w for w in deployments.workers()["workers"] if w["name"] in names]
         host = cards[0]["address"].rpartition(":")[0] if len(cards) == 1 else listening["machine"]
-    return Upstream(_origin(host, listening["port"]))
+    return _origin(host, listening["port"])
 
 
 def _origin(host: str, port: int) -> str:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from vgd_kernel.services.client import Client
 
 NAME = "share"
-HELP = "share a report, job, deployment or flow with a JupyterHub user or group"
+HELP = "share a report, page, job, deployment or flow with a JupyterHub user or group"
 PERMISSION = {
     "add": "spaces:share",
     "rm": "spaces:share",
@@ -40,7 +40,11 @@ def add_arguments(parser: argparse.ArgumentParser) -> None:
     hidden = verbs.add_parser("hidden", help="list or release the values that viewers do not see")
     confirm = verbs.add_parser("confirm", help="let a share from an earlier release show all data")
     for verb in (add, remove, hidden, confirm):
-        verb.add_argument("kind", choices=KINDS, help="kind of item; a report belongs to a job")
+        verb.add_argument(
+            "kind",
+            choices=KINDS,
+            help="kind of item; a report belongs to a job, and pages belong to a deployment",
+        )
         verb.add_argument(
             "name", metavar="NAME", help="name of the job or deployment, or the flow's file"
         )
@@ -77,6 +81,9 @@ def run(arguments: argparse.Namespace) -> int:
                 shares = _add(client, arguments)
                 if arguments.kind in ("report", "job") and not arguments.json:
                     say(f"The report is at {client.report_url(shares[0]['name'])}", error=True)
+                if arguments.kind == "page" and not arguments.json:
+                    path = f"services/vgd/pages/{shares[0]['space']}/{shares[0]['name']}"
+                    say(f"The pages are at {path}, below the hub's address.", error=True)
             case "rm":
                 shares = client.withdraw([arguments.kind], _name(client, arguments), arguments.to)
             case "hidden":
@@ -142,7 +149,8 @@ def _add(client: Client, arguments: argparse.Namespace) -> list[dict[str, Any]]:
     """Share with each recipient; on failure, report those that already succeeded."""
     name = _name(client, arguments)
     _warn(client, arguments, name, move=arguments.move_secrets)
-    if (arguments.kind, arguments.may) != ("report", "look"):  # a report shows no code
+    shows_code = arguments.kind != "page" and (arguments.kind, arguments.may) != ("report", "look")
+    if shows_code:
         _note_hidden(client, arguments, name)
     shares: list[dict[str, Any]] = []
     for to in arguments.to:

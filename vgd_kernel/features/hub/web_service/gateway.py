@@ -24,6 +24,7 @@ from vgd_kernel.features.hub.sharing import Grants
 from vgd_kernel.features.hub.spaces import SHARED
 from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.auth import HubHandler, User
+from vgd_kernel.features.hub.web_service.page_routes import page_routes
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
 from vgd_kernel.features.hub.web_service.share_routes import (
     ConfirmationHandler,
@@ -79,7 +80,8 @@ _PAGE = Template("""<!doctype html>
   {% else %}{{ share["title"] }}{% end %}</h2>
   <p>A {{ share["kind"] }} of {{ share["space"] }},
   shared by {{ share["by"] }} to {{ share["may"] }}.
-  {% if share["kind"] != "report" %}It is under <i>Spaces</i> in JupyterLab's side bar.{% end %}</p>
+  {% if share["kind"] not in ("report", "page") %}
+  It is under <i>Spaces</i> in JupyterLab's side bar.{% end %}</p>
 </section>
 {% end %}
 {% end %}
@@ -345,6 +347,7 @@ def routes(prefix: str) -> list[tuple[str, type[web.RequestHandler]]]:
     return [
         (prefix, SpacesHandler),
         (prefix + "reports/([^/]+)/([^/]+)", ReportHandler),
+        *page_routes(prefix),
         (api + "spaces", MembershipsHandler),
         (api + "shares", SharesHandler),
         (api + "shares/([^/]+)", ShareHandler),
@@ -364,6 +367,8 @@ def page_of(facts: Mapping[str, Any], hub: str) -> bytes:
 
 
 def _link(reports: str, share: Mapping[str, Any]) -> str:
+    if share["kind"] == "page":
+        return f"pages/{quote(share['space'], safe='@')}/{quote(share['name'])}"
     has_report = share["kind"] in ("report", "job")
     return f"{reports}{quote(share['space'], safe='@')}/{share['name']}" if has_report else ""
 

@@ -10,7 +10,7 @@ from tornado import web
 from vgd_server.access import refusal
 from vgd_server.people import Person
 
-from vgd_kernel.features.hub.sharing import Share, SharePlan
+from vgd_kernel.features.hub.sharing import OWNERS, Share, SharePlan
 from vgd_kernel.features.hub.spaces.permissions import GROUP
 from vgd_kernel.features.hub.web_service.auth import HubHandler, User
 from vgd_kernel.features.hub.web_service.running_spaces import RunningSpaces
@@ -93,6 +93,8 @@ class SharesHandler(_SpaceApiHandler):
         """Create a share, or change its access level."""
         _, person = await self.member(space, "spaces:share")
         plan = self._plan()
+        if (plan.kind, plan.may) == ("page", "edit"):
+            raise FlowError("Pages cannot be edited. Share the deployment instead.")
         if missing := sorted(plan.permissions() - set(person.permissions)):
             raise web.HTTPError(
                 403, "You cannot share permissions that you do not have: %s", refusal(missing[0])
@@ -138,7 +140,7 @@ class SharesHandler(_SpaceApiHandler):
 
     async def _title(self, space: str, plan: SharePlan) -> str:
         """Return an item's display name; raise `FlowError` if it does not exist."""
-        kind = "job" if plan.kind == "report" else plan.kind
+        kind = OWNERS.get(plan.kind, plan.kind)
         path = f"{kind}s/{quote(plan.name, safe='/' if kind == 'flow' else '')}"
         thing = await self.look_up(space, path)
         key = {"job": "id", "deployment": "name", "flow": "path"}[kind]

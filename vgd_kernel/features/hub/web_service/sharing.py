@@ -12,7 +12,7 @@ from typing import Protocol
 from pydantic import TypeAdapter
 
 from vgd_kernel.features.audit.log import AuditLog
-from vgd_kernel.features.hub.sharing import Share, Thing
+from vgd_kernel.features.hub.sharing import OWNERS, Share, Thing
 from vgd_kernel.model.errors import FlowError, PlatformError, VgdError
 from vgd_kernel.system.files import write_private
 from vgd_kernel.system.tasks import cancel_and_wait, every
@@ -85,7 +85,7 @@ class ShareManager:
 
     async def forget(self, space: str, thing: Thing, *, who: str) -> None:
         """Revoke a deleted item's shares, so that a new item with its name is not shared."""
-        things = {thing, ("report", thing[1])} if thing[0] == "job" else {thing}
+        things = {thing, *((kind, thing[1]) for kind in OWNERS if OWNERS[kind] == thing[0])}
         await self.withdraw(
             lambda share: share.space == space and (share.kind, share.name) in things,
             who=who,

@@ -5,14 +5,15 @@ from __future__ import annotations
 import asyncio
 import datetime
 import re
-from collections.abc import Mapping, Sequence, Set
-from dataclasses import dataclass
+from collections.abc import Sequence, Set
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, ClassVar, Literal
+from typing import Any, ClassVar, Literal
 
 from pydantic import Field
 
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
+from vgd_kernel.features.tables.nodes._page_node import PageNode
+from vgd_kernel.features.tables.nodes._report_parts import Part, check_room, layout_of, part_of
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -20,7 +21,6 @@ from vgd_kernel.model import (
     Context,
     Label,
     Message,
-    Node,
     NodeSpec,
     Phrase,
     Receive,
@@ -28,7 +28,8 @@ from vgd_kernel.model import (
     code_field,
     text_field,
 )
-from vgd_kernel.model.errors import ExpressionError, FlowError, VgdError
+from vgd_kernel.model.catalog.community import EndsWhenIdle
+from vgd_kernel.model.errors import ExpressionError, FlowError, PlatformError, VgdError
 from vgd_kernel.model.fields import Text
 from vgd_kernel.model.form import Browse, hint
 from vgd_kernel.model.message import SENDER, step_results
@@ -40,17 +41,11 @@ from vgd_kernel.toolkit.runtime.platform_context import platform
 from vgd_kernel.toolkit.security.guard import Reach
 from vgd_kernel.toolkit.telemetry.events import REPORT_MIME
 
-if TYPE_CHECKING:
-    from vgd_kernel.features.tables.nodes._page.tiles import Tile
-
-
-MAX_PARTS = 100
-
 SETTLE_S = 0.2
 """Delay after the last expected section, in case a wire delivers further ones."""
 
 
-class Report(Node):
+class Report(PageNode):
     """Creates a report from the charts, tables, text and numbers that are wired into it.
 
     The page is one HTML file, `TITLE.report.html`, that opens in a JupyterLab tab or any browser
@@ -68,6 +63,10 @@ class Report(Node):
     The page is written when every wire has delivered its section (up to 100 sections). If a section
     is still missing after the **Wait** time, the page reports that.
 
+    With a **URL** such as `/line-1`, it is a live page of the latest message from each node and
+    topic. `msg.unit` is a number's unit. Other machines need a **Password** or **Public**. A file
+    is then written only in a job, or with **File**, a PDF or a wired output.
+
     **Output**: a message with the HTML in `payload`, its path in `filename`, its title in
     `topic`, and `pdf`.
     """
@@ -78,6 +77,7 @@ class Report(Node):
         color=OUTPUT_COLOR,
         icon="document",
         summary=(
+            Phrase("live at {url}"),
             Phrase("HTML and PDF[: {path}]", {"pdf": [True]}),
             Phrase("{path}"),
             Phrase("HTML report"),
@@ -98,18 +98,21 @@ class Report(Node):
             "decimal": hint(labels={".": "1,234.5", ",": "1.234,5"}),
             "pdf": hint(),
             "path": hint(),
+            "url": hint(section="Live page"),
+            "public": hint(section="Live page"),
+            "units": hint(widget="pairs", section="Messages"),
             "wait": hint(section="Messages"),
         },
         roles=("combines inputs",),
         tags=("page", "html", "pdf", "dashboard", "mail", "export", "print", "document", "output"),
         best_for=("pdf",),
+        positional=("title",),
         browse={"path": Browse("new")},
     )
     is_repeatable: ClassVar[bool] = True
     matches_ids: ClassVar[bool] = True
     knows_senders: ClassVar[bool] = True
 
-    title: Text = text_field(title="Title")
     text: Text = code_field(title="Introduction", language="markdown")
     columns: int = Field(default=2, ge=1, le=4, title="Sections per row")
     rows: int = Field(default=50, ge=1, le=5000, title="Maximum rows per table")
@@ -126,6 +129,9 @@ class Report(Node):
         le=86_400,
         title="Wait",
         description="Seconds to wait for missing sections.",
+    )
+    units: dict[str, str] = Field(
+        default={}, title="Units", description="The unit of each number, by its title."
     )
 
     @property
@@ -147,52 +153,52 @@ class Report(Node):
         return Reach(write=[_stem(self) + PAGE_SUFFIX] if self.path.strip() else [])
 
     def start(self, ctx: Context) -> Receive:
-        """Collect sections, and write the page in a thread."""
+        """Collect sections for the file, the live page, or both."""
+        self._check_access()
         import_in_background("pandas")
-        return SectionCollector(self, ctx).take
+        collector = SectionCollector(self, ctx)
+        if not self.url or _ends_when_idle(ctx):
+            return collector.take
+        from vgd_kernel.features.tables.nodes._live_report import LiveReport
+
+        live = LiveReport(self, ctx)
+        self._serve_page(ctx, live.broadcast.serve)
+
+        async def write(msg: Message) -> None:
+            try:
+                await collector.take(msg)
+            except FlowError as error:
+                ctx.error(error, msg)
+
+        def take(msg: Message) -> None:
+            live.take(msg)
+            if self.path.strip() or self.pdf or any(platform(ctx).wire_counts):
+                ctx.spawn(write(msg))
+
+        return take
 
 
-@dataclass(frozen=True, slots=True)
-class Part:
-    """The report section for one message.
+def _render(
+    node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s: float
+) -> tuple[dict[str, Any], str]:
+    """Return the view and the HTML file that show these parts."""
+    from vgd_kernel.features.tables.nodes._page.layout import view_of  # optional
+    from vgd_kernel.features.tables.nodes._page.page import page_html
 
-    Attributes:
-        sender: The id of the sending node, if known.
-        tiles: Its boxes on the page.
-    """
-
-    sender: str
-    tiles: Sequence[Tile]
-    warnings: Sequence[str]
-
-
-def part_of(node: Report, msg: Mapping[str, Any], sender: str, name: str) -> Part:
-    """Return the part of a message; its title is the name of its sender, else its topic.
-
-    Raises:
-        ExpressionError: Its payload cannot be shown.
-    """
-    from vgd_kernel.features.tables.nodes._page.tiles import tiles_of  # heavy
-
-    title = name or str(msg.get("topic") or "")
-    tiles = tiles_of(msg.get("payload"), title, rows=node.rows, decimal=node.decimal)
-    warnings = msg.get("warnings")
-    return Part(sender, tiles, list(map(str, warnings)) if isinstance(warnings, list) else [])
+    tiles = [tile for part in parts for tile in part.tiles]
+    warnings = [*warnings, *(warning for part in parts for warning in part.warnings)]
+    view = view_of(tiles, warnings, layout_of(node))
+    return view, page_html(view, datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone())
 
 
-def html_of(node: Report, parts: Sequence[Part], warnings: Sequence[str], time_s: float) -> str:
-    """Return the report page that shows these parts."""
-    from vgd_kernel.features.tables.nodes._page.page import page_html  # heavy
-
-    return page_html(
-        [tile for part in parts for tile in part.tiles],
-        title=node.heading,
-        text=node.text,
-        warnings=summarize((*warnings, *(w for part in parts for w in part.warnings))),
-        moment=datetime.datetime.fromtimestamp(time_s, datetime.UTC).astimezone(),
-        columns=node.columns,
-        decimal=node.decimal,
-    )
+def _ends_when_idle(ctx: Context) -> bool:
+    """Return whether the run is a job's or like it, so that nobody could open its page."""
+    try:
+        ctx.service(EndsWhenIdle)
+    except PlatformError:
+        publishing = ctx.service(Publishing)  # type: ignore[type-abstract]  # by protocol
+        return publishing.run_folder is not None
+    return True
 
 
 class SectionCollector:
@@ -247,11 +253,8 @@ class SectionCollector:
         kind = (part.sender, str(msg.get("topic") or ""), part.tiles[0].kind)
         self._counts[kind] = self._counts.get(kind, 0) + 1
         key = (*kind, str(self._counts[kind]))
-        if key not in self._fresh and len(self._fresh) >= MAX_PARTS:
-            raise FlowError(
-                f"The report has reached the limit of {MAX_PARTS} sections. Combine them in a "
-                "table."
-            )
+        if key not in self._fresh:
+            check_room(len(self._fresh))
         self._fresh[key] = part
         self._steps = step_results((self._steps, msg))
 
@@ -272,7 +275,7 @@ class SectionCollector:
             order = {id: at for at, (id, _) in enumerate(senders)}
             parts = sorted(self._older.values(), key=lambda part: order.get(part.sender, 0))
             try:
-                html = await asyncio.to_thread(html_of, self._node, parts, warnings, ctx.time())
+                _, html = await asyncio.to_thread(_render, self._node, parts, warnings, ctx.time())
                 path = await self._write(PAGE_SUFFIX, html.encode(errors="replace"))
                 link = {"path": str(path), "name": path.name, "title": self._node.heading}
                 ctx.display({REPORT_MIME: link, "text/plain": f"{path.name}"})

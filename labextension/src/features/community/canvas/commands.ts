@@ -1,10 +1,8 @@
 /** Commands for community nodes: the palette manager, and the dashboards of a flow. */
 
-import { pagesOf, type FlowPage } from '../model/community.js';
-import { isObject, textOf } from '../../../model/entry.js';
-import { reasonOf } from '../../../model/reason.js';
-import type { EditorCommand, Scope } from '../../../canvas/commands/command.js';
-import { OPENING_PAGE, type PageRequest } from './events.js';
+import { pagesOf } from '../model/community.js';
+import type { EditorCommand } from '../../../canvas/commands/command.js';
+import { openPage } from '../../../canvas/openPage.js';
 import { openPackages } from './PackagesDialog.js';
 
 export const COMMUNITY: readonly EditorCommand[] = [
@@ -34,30 +32,3 @@ export const COMMUNITY: readonly EditorCommand[] = [
     }
   }
 ];
-
-async function openPage({ host, live }: Scope, { title, path, node }: FlowPage): Promise<void> {
-  const onError = (error: unknown): void => {
-    live.say('error', `Could not open “${title}”: ${reasonOf(error)}`);
-  };
-  try {
-    const port = await host.ask('run.http', { node });
-    const isDeployed = live.state().where === 'deployment';
-    const of = isDeployed ? { deployment: await host.ask('hosting.name'), node } : { kernel: port };
-    const detail: PageRequest = { title, page: { ...of, path }, onError };
-    const isLeft = window.dispatchEvent(
-      new CustomEvent(OPENING_PAGE, { detail, cancelable: true })
-    );
-    if (isLeft && isObject(port)) {
-      // outside JupyterLab there is no proxy, so link to the flow's port
-      const root = textOf(port['root']).replaceAll(/^\/*|\/+$/g, '');
-      const address = `http://localhost:${Number(port['port'])}${root && '/'}${root}${path}/`;
-      const run = (): void => void window.open(address, '_blank', 'noopener');
-      live.say('info', `“${title}” is available on ${textOf(port['machine'])} at ${address}`, {
-        label: 'Open',
-        run
-      });
-    }
-  } catch (error) {
-    onError(error);
-  }
-}

@@ -10,6 +10,7 @@ import { LabIcon } from '@jupyterlab/ui-components';
 import { Api } from '../../../lab/api.js';
 import { addSidePanel, SidePanel } from '../../../lab/sidebar/SidePanel.js';
 import { HubContext, IHub, type Hub } from '../../../lab/spaces.js';
+import { pagesPlugin } from './pages.js';
 import { ClusterView } from './ClusterView.js';
 import { ClusterStore } from './store.js';
 import type { LabFeature } from '../../../lab/features.js';
@@ -61,4 +62,7 @@ const clusterPlugin: JupyterFrontEndPlugin<void> = {
   }
 };
 
-export default { plugins: [clusterPlugin], deployer: fileDeployer } satisfies LabFeature;
+export default {
+  plugins: [clusterPlugin, pagesPlugin],
+  deployer: fileDeployer
+} satisfies LabFeature;

@@ -21,6 +21,9 @@ type Kind = Shareable['kind'];
 /** A share's kind and level, its label, the permission needed to grant it, and a description. */
 type Level = readonly [value: string, words: string, needs: string, about: string];
 
+/** The kinds that share only an item's results, each with the kind of that item. */
+const OWNERS: Partial<Record<Share['kind'], Kind>> = { report: 'job', page: 'deployment' };
+
 const RUNS_CODE = 'Their code will run with access to this space’s files and secrets.';
 
 const LEVELS: Readonly<Record<Kind, readonly Level[]>> = {
@@ -43,7 +46,14 @@ const LEVELS: Readonly<Record<Kind, readonly Level[]>> = {
       'deployments:run',
       'Also start and stop the deployment, and send messages to it.'
     ],
-    ['deployment edit', 'edit', 'deployments:change', `Also deploy changes. ${RUNS_CODE}`]
+    ['deployment edit', 'edit', 'deployments:change', `Also deploy changes. ${RUNS_CODE}`],
+    ['page look', 'view its pages', 'deployments:read', 'Only open its live reports.'],
+    [
+      'page run',
+      'use its pages and forms',
+      'deployments:run',
+      'Only open its live reports and submit its forms.'
+    ]
   ],
   flow: [
     ['flow look', 'view', 'flows:read', 'Open the file.'],
@@ -60,7 +70,7 @@ export function ShareForm(props: Shareable): JSX.Element {
   const [level, setLevel] = useState(levels[0]?.[0] ?? '');
   const { shares, refused, change } = useShares(hub, space);
   const own = shares?.filter(
-    share => share.name === name && (share.kind === 'report' ? 'job' : share.kind) === kind
+    share => share.name === name && (OWNERS[share.kind] ?? share.kind) === kind
   );
   const unconfirmed = own?.filter(share => !share.is_confirmed) ?? [];
   // moving or releasing a value changes the other list, which is then loaded again
@@ -230,6 +240,7 @@ function PlainSecrets(
 }
 
 function accessText({ kind, may }: Share): string {
+  if (kind === 'page') return may === 'look' ? 'view its pages' : 'use its pages and forms';
   if (may !== 'look') return may;
   return kind === 'report' ? 'view the report' : 'view';
 }

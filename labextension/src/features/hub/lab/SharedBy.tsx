@@ -20,18 +20,18 @@ export function SharedBy({ hub, space, shares }: SharedProps): JSX.Element {
   return (
     <>
       <li className="vgd-shared-by">From {space}</li>
-      {of('report').map(({ name, title }) => (
-        <li key={name} className="vgd-side-item">
+      {[...of('report'), ...of('page')].map(({ kind, name, title }) => (
+        <li key={`${kind} ${name}`} className="vgd-side-item">
           <a
             className="vgd-space-row"
-            href={hub.reportOf(space, name)}
+            href={kind === 'page' ? hub.pagesOf(space, name) : hub.reportOf(space, name)}
             target="_blank"
             rel="noreferrer"
-            data-testid={`shared-report-${title}`}
+            data-testid={`shared-${kind}-${title}`}
           >
             <Icon name="chart" size={13} />
             <span className="vgd-side-name">{title}</span>
-            <span className="vgd-side-figure">report</span>
+            <span className="vgd-side-figure">{kind}</span>
           </a>
         </li>
       ))}

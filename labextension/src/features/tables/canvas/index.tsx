@@ -10,6 +10,7 @@ import { builtinType } from '../../../model/palette.js';
 import { filterOf } from '../model/ruleFormulas.js';
 import { NO_PREVIEW } from '../model/tables.js';
 import { ColumnMenu } from './ColumnMenu.js';
+import { OPEN_PAGE } from './commands.js';
 import type { TableExtras } from './extras.js';
 import { FilterInput } from './FilterInput.js';
 import { initialFields } from './initialFields.js';
@@ -53,6 +54,8 @@ function offerRename(scope: SaveScope, before: Entry): void {
 }
 
 const feature: CanvasFeature = {
+  commands: [{ before: 'list-commands', items: [OPEN_PAGE] }],
+  buttons: [{ after: 'record', items: [{ id: 'open-page' }] }],
   controls: { table: TableInput },
   slots: {
     columnTools: [ColumnMenu],

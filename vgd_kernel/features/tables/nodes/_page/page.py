@@ -5,13 +5,12 @@ from __future__ import annotations
 import datetime
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Mapping, Sequence
 from html import escape
 from pathlib import Path
+from typing import Any
 
-from vgd_kernel.features.tables.nodes._figure import COLORS
 from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
-from vgd_kernel.features.tables.nodes._page.tiles import Tile, markdown
 
 _POLICY = (
     "default-src 'none'; script-src 'unsafe-inline' 'unsafe-eval'; style-src 'unsafe-inline'; "
@@ -19,24 +18,15 @@ _POLICY = (
 )
 
 
-def page_html(
-    tiles: Sequence[Tile],
-    *,
-    title: str,
-    text: str,
-    warnings: Sequence[str],
-    moment: datetime.datetime,
-    columns: int,
-    decimal: str,
-) -> str:
-    """Return the page: title, introduction, warnings, numbers, then the other tiles in a grid."""
-    figures = [tile.figure for tile in tiles if tile.figure is not None]
-    data = {"figures": figures, "colors": COLORS, "separators": ",." if decimal == "," else ".,"}
+def page_html(view: Mapping[str, Any], moment: datetime.datetime) -> str:
+    """Return the page of a report's view (`layout.view_of`)."""
+    title, rows = view["title"], view["rows"]
+    figures = [tile["figure"] for row in rows for tile in row["tiles"] if tile["figure"]]
+    data = {"figures": figures, "colors": view["colors"], "separators": view["separators"]}
     kinds = {str(trace.get("type")) for figure in figures for trace in figure["data"]}
     has_maps = bool(kinds & {"scattergeo", "choropleth"})
     scripts = [plotly_script(has_maps=has_maps)] if figures else []
-    numbers = [tile for tile in tiles if tile.kind == "number"]
-    items = "".join(f"<li>{escape(warning)}</li>" for warning in warnings)
+    scripts.append(_file("chart.js") + _file("page.js"))
     no_script = "<p>The charts require JavaScript. Open this file in a browser.</p>"
     lines = [
         '<!doctype html>\n<html lang="en">\n<head>\n<meta charset="utf-8">',
@@ -45,32 +35,21 @@ def page_html(
         f"<title>{escape(title)}</title>\n<style>\n{_file('page.css')}</style>\n</head>\n<body>",
         f'<header>\n<h1>{escape(title)}</h1>\n<p class="quiet"><time datetime="'
         f'{moment.isoformat(timespec="seconds")}">{moment.day} {moment:%B %Y, %H:%M %Z}</time></p>',
-        f'<div class="introduction">{markdown(text)}</div>\n</header>\n<main>',
-        items and f'<aside class="tile warnings"><h2>Check the data</h2><ul>{items}</ul></aside>',
-        _row("numbers", numbers),
-        *(_row("row", row) for row in _rows([t for t in tiles if t.kind != "number"], columns)),
+        f'<div class="introduction">{view["introduction"]}</div>\n</header>\n<main>',
+        view["warnings"],
+        *(_row(**row) for row in rows),
         f"<noscript>{no_script}</noscript>" if figures else "",
         '</main>\n<script type="application/json" id="figures">',
         json.dumps(data, separators=(",", ":")).replace("<", "\\u003c") + "</script>",
-        *(f"<script>{_inert(script)}</script>" for script in (*scripts, _file("page.js"))),
+        *(f"<script>{_inert(script)}</script>" for script in scripts),
         "</body>\n</html>\n",
     ]
     return "\n".join(filter(None, lines))
 
 
-def _rows(tiles: Sequence[Tile], columns: int) -> Iterator[list[Tile]]:
-    row: list[Tile] = []
-    for tile in tiles:
-        if row and (tile.is_wide or row[0].is_wide or len(row) == columns):
-            yield row
-            row = []
-        row.append(tile)
-    yield row
-
-
-def _row(name: str, tiles: Sequence[Tile]) -> str:
-    sections = "".join(f'<section class="tile {t.kind}">{t.html}</section>\n' for t in tiles)
-    return sections and f'<div class="{name}">\n{sections}</div>'
+def _row(name: str, tiles: Sequence[Mapping[str, Any]]) -> str:
+    sections = "".join(f'<section class="tile {t["kind"]}">{t["html"]}</section>\n' for t in tiles)
+    return f'<div class="{name}">\n{sections}</div>'
 
 
 def _file(name: str) -> str:

@@ -5,15 +5,15 @@ from __future__ import annotations
 import math
 import numbers
 import re
-from dataclasses import dataclass
+from collections.abc import Mapping
 from html import escape, unescape
-from typing import Any, Literal
+from typing import Any
 
 import pandas as pd
-from markdown_it import MarkdownIt
 
 from vgd_kernel.features.tables.nodes._formats.script_writing import duration_text, plain
 from vgd_kernel.features.tables.nodes._frames import to_frame
+from vgd_kernel.features.tables.nodes._page.layout import Tile, markdown
 from vgd_kernel.features.tables.nodes._table import is_code_name, kind_of
 from vgd_kernel.model.errors import ExpressionError
 from vgd_kernel.toolkit.values.serialize import to_jsonable
@@ -25,41 +25,23 @@ MAX_NUMBERS = 6
 _NARROW_COLUMNS = 5
 _CELL_CHARACTERS = 300
 _SUMMARY_NAME = re.compile(r"(?i)(?:^|[ _])(?:sum|count|total|mean)$")
-_MARKDOWN = MarkdownIt("commonmark", {"html": False}).enable("table").disable("image")
 
 
-@dataclass(frozen=True, slots=True)
-class Tile:
-    """A box on the report page.
-
-    Attributes:
-        kind: Its CSS class.
-        is_wide: It takes a full row.
-        figure: The chart that the page's script draws in it.
-    """
-
-    kind: Literal["figure", "table", "text", "number"]
-    html: str
-    is_wide: bool = False
-    figure: dict[str, Any] | None = None
-
-
-def markdown(text: str) -> str:
-    """Render Markdown as HTML, with raw HTML escaped and images disabled."""
-    return str(_MARKDOWN.render(text))
-
-
-def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
+def tiles_of(
+    value: Any, title: str, *, rows: int, decimal: str, units: Mapping[str, str] | None = None
+) -> list[Tile]:
     """Return the tiles for a payload.
 
     Args:
         value: A figure, a table, Markdown or a number.
         title: The heading, unless a figure has a title.
         rows: The number of table rows to show.
+        units: The units of numbers, by their headings.
 
     Raises:
         ExpressionError: The payload has another type.
     """
+    units = units or {}
     heading = f"<h2>{escape(title)}</h2>" if title else ""
     if hasattr(value, "to_plotly_json"):
         value = value.to_plotly_json()
@@ -72,7 +54,9 @@ def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
     if isinstance(value, str):
         return [Tile("text", heading + markdown(value))]
     if isinstance(value, numbers.Real):
-        return [_number(title, pd.Series([value]), decimal, is_amount=not is_code_name(title))]
+        return [
+            _number(title, pd.Series([value]), decimal, units, is_amount=not is_code_name(title))
+        ]
     try:
         frame = plain(to_frame(value))
     except ExpressionError:
@@ -84,7 +68,7 @@ def tiles_of(value: Any, title: str, *, rows: int, decimal: str) -> list[Tile]:
     are_numbers = all(kind_of(column) == "number" for column in columns)
     if len(frame) == 1 and are_numbers and 0 < len(columns) <= MAX_NUMBERS:
         only = title if len(columns) == 1 else ""
-        return [_number(only or str(column.name), column, decimal) for column in columns]
+        return [_number(only or str(column.name), column, decimal, units) for column in columns]
     html = heading + _table(columns, decimal) + _extent(frame.shape, rows, decimal)
     return [
         Tile("table", html, is_wide=len(columns) > _NARROW_COLUMNS or min(len(frame), rows) > 25)
@@ -120,9 +104,19 @@ def _implied_title(layout: dict[str, Any]) -> str:
     return unescape(" by ".join(str(text) for text in texts if text))
 
 
-def _number(title: str, column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> Tile:
+def _number(
+    title: str,
+    column: pd.Series[Any],
+    decimal: str,
+    units: Mapping[str, str],
+    *,
+    is_amount: bool = False,
+) -> Tile:
     (text,) = _texts(column, decimal, is_amount=is_amount)
-    return Tile("number", f"<h2>{escape(title)}</h2><p>{escape(text or '–')}</p>")
+    html = escape(text or "–")
+    if unit := units.get(title):
+        html += f' <span class="unit">{escape(unit)}</span>'
+    return Tile("number", f"<h2>{escape(title)}</h2><p>{html}</p>")
 
 
 def _table(columns: list[pd.Series[Any]], decimal: str) -> str:

@@ -9,7 +9,7 @@ import { SLOTS } from '../../../../canvas/slots.js';
 import { ReadOnlyFlow } from '../../../../canvas/readOnlyFlow.js';
 import { textOf } from '../../../../model/entry.js';
 import { isDark, onThemeChange } from '../../../../widget/theme.js';
-import { OPENING_PAGE, type PageRequest } from '../../../community/canvas/api.js';
+import { OPENING_PAGE, type PageRequest } from '../../../../canvas/openPage.js';
 import { AdminClient } from './client.js';
 import { hostOf } from './host.js';
 import { Login } from './Login.js';

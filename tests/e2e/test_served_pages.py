@@ -1,0 +1,194 @@
+"""Pages in a browser: of a notebook's run, of a deployment, and on a hub."""
+
+import os
+import re
+from contextlib import closing
+
+import pytest
+from axe import AXE
+from hub_driver import EXAMPLE, Hub, Person
+from lab_driver import ARTIFACTS, open_canvas, picture, use_tool, write_notebook
+from page_site import document, node
+from patience import PATIENCE_MS
+from playwright.sync_api import expect
+from ports import free_port
+from processes import Processes
+from servers import TOKEN, always_up
+
+from vgd_kernel.model.errors import VgdError
+from vgd_kernel.services.client import Client
+
+pytestmark = pytest.mark.timeout(600)
+
+PASSWORD = "tulip-7-line"
+CRASH = "import os, threading\nthreading.Timer(0.5, os._exit, [1]).start()"
+BATCHES = [{f"measurement_{column}": f"batch {row}" for column in range(7)} for row in range(3)]
+PLOTLY_BYTES = "performance.getEntries().find(each => /plotly/.test(each.name)).transferSize"
+
+
+def plant(title):
+    access = {"credentials": {"password": PASSWORD}}
+    return document(
+        node("oven", "change", "page", "chart", name="Oven", rules=[], y=1),
+        node("chart", "plot", "page", title="Trend", y=2),
+        node("alarm", "change", "page", name="Alarm", rules=[], y=3),
+        node("batches", "change", "page", name="Batches", rules=[], y=4),
+        node("page", "report", title=title, url="/line", units={"Oven": "°C"}, **access),
+        node("crash", "python", code=CRASH),
+    ).entries()
+
+
+def deploy(client, title="Line 1"):
+    """Deploy the plant, and return the URLs of its pages by kind."""
+    client.deploy("plant", plant(title))
+    status = client.settle("plant", timeout_s=PATIENCE_MS / 1000)
+    assert status["state"] == "running", status
+    return {each["kind"]: each["url"] for each in status["urls"]}
+
+
+@pytest.fixture
+def phone(browser):
+    size = {"width": 375, "height": 740}
+    with browser.new_context(viewport=size, is_mobile=True, has_touch=True) as context:
+        context.set_default_timeout(PATIENCE_MS)
+        yield context.new_page()
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory):
+    variables = {**os.environ, "VGD_WORKERS": "1", "VGD_HTTP_PORT": str(free_port())}
+    with (
+        always_up(tmp_path_factory.mktemp("plant"), variables) as served,
+        Client(served.api.partition("vgd/api")[0], TOKEN) as client,
+    ):
+        yield client
+
+
+@pytest.fixture
+def hub(tmp_path):
+    config = tmp_path / "with_worker.py"
+    worker = '\nc.JupyterHub.services[0]["environment"]["VGD_WORKERS"] = "1"\n'
+    config.write_text(EXAMPLE.read_text() + worker)
+    processes = Processes(tmp_path)
+    try:
+        yield Hub(tmp_path, processes, config)
+    finally:
+        processes.end()
+
+
+def check_look(page, name):
+    """Check that the page fits its screen and passes axe, in both themes."""
+    page.evaluate(AXE.read_text())
+    for theme in ("dark", "light"):
+        page.emulate_media(color_scheme=theme)
+        expect(page.locator("html")).to_have_attribute("data-theme", theme)
+        violations = page.evaluate("axe.run()")["violations"]
+        if os.environ.get("E2E_PICTURES"):
+            page.screenshot(path=ARTIFACTS / f"page-{name}-{theme}.png", full_page=True)
+        assert [(each["id"], each["nodes"][0]["html"]) for each in violations] == []
+    assert page.evaluate("document.documentElement.scrollWidth") <= page.viewport_size["width"]
+
+
+def enter_password(page, password=PASSWORD):
+    expect(page.get_by_label("Password")).to_be_focused()
+    page.keyboard.type(f"{password}\n")
+
+
+def show_readings(page, client):
+    for value in (70, 74, 71.5):
+        client.send("plant", "oven", {"payload": value})
+    client.send("plant", "alarm", {"payload": "**Too hot** <img src=x>"})
+    client.send("plant", "batches", {"payload": BATCHES})
+    expect(page.locator(".number")).to_contain_text("71.5 °C")
+    expect(page.locator(".text")).to_contain_text("Too hot <img src=x>")
+    expect(page.get_by_role("table")).to_be_visible()
+    expect(page.locator(".chart .js-line")).to_be_attached()
+
+
+def check_restart_and_revision(page, client):
+    page.evaluate("window.isSameDocument = true")
+    expect(page.locator(".number .age")).to_have_text(re.compile(r"([4-9]|\d\d) s ago|min ago"))
+    client.send("plant", "crash", {})
+    expect(page.locator("#connection")).to_contain_text("No connection since")
+    expect(page.locator("#connection")).to_be_empty()
+    deploy(client, "Line 2")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Line 2")
+    expect(page.locator(".number")).to_contain_text("71.5 °C")
+    client.send("plant", "oven", {"payload": 68})
+    expect(page.locator(".number")).to_contain_text("68 °C")
+    page.wait_for_function("document.querySelector('.chart').data[0].y.join() == '70,74,71.5,68'")
+    assert page.evaluate("window.isSameDocument")
+
+
+def test_a_deployed_report_on_a_phone_survives_a_restart_and_a_revision(server, phone):
+    url = deploy(server)["report"]
+    phone.goto(url.rstrip("/"))
+    enter_password(phone, "wrong")
+    expect(phone.get_by_text("The password is wrong.")).to_be_visible()
+    check_look(phone, "login")
+    enter_password(phone)
+    expect(phone.get_by_text("There is no data yet.")).to_be_visible()
+    show_readings(phone, server)
+    phone.keyboard.press("Tab")
+    expect(phone.locator(".scrolled")).to_be_focused()
+    check_look(phone, "report")
+    check_restart_and_revision(phone, server)
+
+    assert phone.evaluate(PLOTLY_BYTES) > 0
+    phone.goto(url)
+    expect(phone.locator(".chart .js-line")).to_be_attached()
+    assert phone.evaluate(PLOTLY_BYTES) == 0
+
+    server.stop("plant")
+    expect(phone.locator("#connection")).to_contain_text("No connection since")
+    check_look(phone, "offline")
+
+
+def log_in(page, url, name):
+    page.goto(url)
+    page.locator("#username_input").fill(name)
+    page.locator("#password_input").fill("tulip-time")
+    page.locator("#login_submit").click()
+
+
+def test_a_hub_shows_pages_only_while_they_are_shared(hub, page):
+    url = f"{hub.url}/services/vgd/pages/ada/plant"
+    with (
+        closing(Person(hub, "ada")) as ada,
+        closing(Person(hub, "ben")) as ben,
+        ada.space() as owner,
+        ben.space("ada") as guest,
+    ):
+        deploy(owner)
+        log_in(page, f"{url}/line", "ben")
+        expect(page.get_by_text("not shared with you (ben)")).to_be_visible()
+
+        owner.share("page", "plant", "ben")
+        with pytest.raises(VgdError, match="has not shared this"):
+            guest.revision("plant", 1)
+        page.reload()
+        show_readings(page, owner)
+        assert page.evaluate("window.origin") == "null"
+        check_look(page, "hub")
+        check_restart_and_revision(page, owner)
+
+        owner.withdraw(["page"], "plant")
+        expect(page.get_by_text("not shared with you (ben)")).to_be_visible()
+
+
+@pytest.mark.shared
+def test_the_canvas_opens_the_page_of_its_run(lab, page):
+    code = f"""import os
+os.environ["VGD_HTTP_PORT"] = "{free_port()}"
+from vgd_kernel import Flow
+flow = Flow("served")
+sales = flow.read_table("sales.csv")
+sales.plot().report("Sales", url="/sales", password="{PASSWORD}", id="page")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "served_page.ipynb", code), "page")
+    use_tool(editor, "run")
+    expect(editor.get_by_text("/sales on port")).to_be_visible()
+    use_tool(editor, "open-page")
+    frame = page.frame_locator(".vgd-page iframe[title='Sales']")
+    expect(frame.locator(".chart .js-line").first).to_be_attached()
+    picture(page, "open-page")

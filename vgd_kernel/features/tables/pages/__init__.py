@@ -1,0 +1,9 @@
+"""Pages for people without Jupyter. Nothing here depends on a node.
+
+Every page is the same HTML document (`shell`), which contains nothing of the flow, and one
+WebSocket (`app`). The password, the data, uploads and downloads all travel over that socket. A page
+therefore needs no cookie, works in the sandbox of a proxy, and has one place that checks `access`.
+
+- `broadcast`: sends the changes of a live report to all its viewers.
+- ``browser``: the scripts and styles of the document.
+"""

@@ -1,0 +1,83 @@
+"""Decides who may open a page. No I/O."""
+
+from __future__ import annotations
+
+import hmac
+from collections.abc import Mapping
+from typing import Any
+
+from vgd_kernel.system.http import RateLimiter, is_local_host, is_own_origin
+from vgd_kernel.toolkit.net.http import PAGE_KEY
+from vgd_kernel.toolkit.net.loopback import is_loopback
+
+WRONG_PASSWORDS_PER_MINUTE = 10
+"""The limit for each client address."""
+
+_PROXY_HEADERS = ("forwarded", "via", "x-forwarded-for", "x-forwarded-host", "x-real-ip")
+
+
+class Request:
+    """The address and the lowercase headers of an ASGI request."""
+
+    def __init__(self, scope: Mapping[str, Any]) -> None:
+        self.address: str = scope["client"][0] if scope.get("client") else ""
+        self.headers: dict[str, str] = {
+            name.decode("latin-1").lower(): value.decode("latin-1")
+            for name, value in scope["headers"]
+        }
+
+    @property
+    def is_local(self) -> bool:
+        """Whether it began on this machine, and neither at a proxy nor under a rebound name."""
+        if any(name in self.headers for name in _PROXY_HEADERS):
+            return False
+        return is_loopback(self.address) and is_local_host(self.headers.get("host", ""))
+
+    @property
+    def is_cross_site(self) -> bool:
+        """Whether a page of another origin has sent it."""
+        # no page can add a header to a WebSocket, so this one is a proxy's
+        host = self.headers.get("x-forwarded-host") or self.headers.get("host", "")
+        return not is_own_origin(self.headers.get("origin"), host.partition(",")[0])
+
+
+class Access:
+    """The access rules of one page. By default, it opens only on this machine."""
+
+    def __init__(self, *, password: str = "", is_public: bool = False, key: str = "") -> None:
+        """``key`` admits the server's page proxy, which has authorized its user already."""
+        self._password = password
+        self._is_public = is_public
+        self._key = key
+        self._wrong_passwords = RateLimiter(WRONG_PASSWORDS_PER_MINUTE, strict=True)
+
+    def refusal(self, request: Request) -> str:
+        """Return why a request is refused whatever its password, or an empty string."""
+        if request.is_cross_site:
+            return "This page does not accept requests from other sites."
+        if self._password or self._is_public or request.is_local or self._has_key(request):
+            return ""
+        return (
+            "This page opens only on the machine that serves it. Ask its owner to set a password "
+            "or to make it public."
+        )
+
+    def password_prompt(self, request: Request, password: str, now_s: float) -> str:
+        """Return why the visitor must enter a password, or an empty string if they may enter."""
+        if not self._password or self._has_key(request):
+            return ""
+        if not password:
+            return "This page requires a password."
+        if self._wrong_passwords.wait_s(request.address, now_s):
+            return "There were too many wrong passwords. Try again in a minute."
+        if _are_equal(password, self._password):
+            return ""
+        self._wrong_passwords.count(request.address, now_s)
+        return "The password is wrong."
+
+    def _has_key(self, request: Request) -> bool:
+        return bool(self._key) and _are_equal(request.headers.get(PAGE_KEY, ""), self._key)
+
+
+def _are_equal(text: str, secret: str) -> bool:
+    return hmac.compare_digest(text.encode("unicode_escape"), secret.encode("unicode_escape"))

@@ -1,0 +1,141 @@
+// Connects to the page's WebSocket (`app.py`), asks for the password, and connects again after a
+// loss. All URLs are relative to the document's base, so the page works behind any prefix.
+
+const PING_MS = 5000;
+const MAX_SILENT_PINGS = 3;
+const RETRY_MS = 1500;
+const LOGIN_EXPIRED = 4401; // a hub closes the socket with this code
+const BASE = new URL(document.baseURI);
+BASE.pathname = BASE.pathname.replace(/\/?$/, '/');
+
+const byId = id => document.getElementById(id);
+const server = { plotly: '', clockOffset: 0 };
+const darkScheme = matchMedia('(prefers-color-scheme: dark)');
+const state = { view: null };
+let socket = null;
+let silentPings = 0;
+let renderRequest = 0;
+let password = recall('password');
+
+function recall(name) {
+  try {
+    return sessionStorage.getItem(BASE.pathname + name) ?? '';
+  } catch {
+    return ''; // storage is blocked
+  }
+}
+
+/** Stores a value for a reload of this tab. */
+function remember(name, value) {
+  try {
+    sessionStorage.setItem(BASE.pathname + name, value);
+  } catch {
+    // storage is blocked
+  }
+}
+
+function send(frame) {
+  socket.send(JSON.stringify(frame));
+}
+
+function connect() {
+  disconnect();
+  silentPings = 0;
+  socket = new WebSocket(new URL('socket', BASE).href.replace(/^http/, 'ws'));
+  socket.onopen = () => send({ password });
+  socket.onclose = ({ code }) => (code === LOGIN_EXPIRED ? location.reload() : reconnect());
+  socket.onmessage = ({ data }) => {
+    silentPings = 0;
+    receive(JSON.parse(data));
+  };
+}
+
+function disconnect() {
+  if (!socket) return;
+  socket.onclose = socket.onmessage = null;
+  socket.close();
+  socket = null;
+}
+
+function reconnect() {
+  disconnect();
+  const time = new Date().toLocaleTimeString();
+  byId('connection').textContent ||=
+    `No connection since ${time}. This page may be out of date. Reconnecting…`;
+  setTimeout(connect, RETRY_MS * (0.5 + Math.random()));
+}
+
+function ping() {
+  if (!socket) return;
+  silentPings += 1;
+  if (silentPings > MAX_SILENT_PINGS) reconnect();
+  else if (socket.readyState === WebSocket.OPEN) socket.send('ping');
+}
+
+function receive(frame) {
+  byId('connection').textContent = '';
+  if (frame.now) server.clockOffset = frame.now - Date.now() / 1000;
+  if (frame.login) askForPassword(frame.login);
+  if (frame.hello) {
+    server.plotly = frame.hello.plotly;
+    remember('password', password);
+    byId('login').hidden = true;
+    byId('content').hidden = false;
+  }
+  if (frame.view) state.view = frame.view;
+  frame.changes?.forEach(applyChange);
+  if (frame.view || frame.changes) renderSoon();
+}
+
+/** Applies one of the changes of `broadcast.py`. */
+function applyChange({ path, value, drop, append }) {
+  const keys = ['view', ...path];
+  const last = keys.pop();
+  const owner = keys.reduce((parent, key) => parent[key], state);
+  owner[last] = append ? owner[last].slice(drop).concat(append) : value;
+}
+
+/** A slow device skips views, and a hidden tab draws none. */
+function renderSoon() {
+  cancelAnimationFrame(renderRequest);
+  renderRequest = requestAnimationFrame(render);
+}
+
+function render() {
+  if (!state.view) return;
+  showHeading(state.view);
+  showReport(byId('content'), state.view);
+}
+
+function showHeading({ title, introduction }) {
+  if (!isNew(byId('title'), [title, introduction])) return;
+  document.title = byId('title').textContent = title;
+  byId('introduction').innerHTML = introduction;
+}
+
+function askForPassword(prompt) {
+  disconnect();
+  state.view = null;
+  showHeading({ title: 'Log in', introduction: '' });
+  byId('content').hidden = true;
+  byId('login').hidden = false;
+  byId('prompt').textContent = prompt;
+  byId('password').focus();
+  byId('password').select();
+}
+
+function followTheme() {
+  document.documentElement.dataset.theme = darkScheme.matches ? 'dark' : 'light';
+  renderSoon();
+}
+
+byId('login').onsubmit = event => {
+  event.preventDefault();
+  password = byId('password').value;
+  connect();
+};
+darkScheme.onchange = followTheme;
+followTheme();
+setInterval(ping, PING_MS);
+setInterval(showAges, 1000);
+connect();
