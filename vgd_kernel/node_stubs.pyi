@@ -1351,6 +1351,20 @@ class FlowMethods(_SharedMethods):
         omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """The address, credentials, timeouts and retries of a service that *call* nodes use."""
+    def form(
+        self, /, title: str = "", *,
+        fields: Mapping[str, Any] | Sequence[Mapping[str, Any]] | None = None, url: str = "/form",
+        public: bool = False, text: str = "", max_upload_mb: float = 20, per_minute: int = 30,
+        timeout_s: float | str | timedelta = 600, password: str | None = None,
+        description: str | None = None, disabled: bool | None = None, name: str = "",
+        id: str | None = None, at: tuple[float, float] | None = None,
+        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
+        omit: Sequence[str] | None = None,
+    ) -> NodeRef:
+        """Serves a web form, and sends one message for each submission.
+
+        Example: ``flow.form("Sales", url="/sales", fields={"region": ["North", "South"]})``
+        """
     def global_config(
         self, /, *, env: str | Sequence[str | GlobalVariableRow] | None = None,
         description: str | None = None, disabled: bool | None = None, name: str = "",

@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 from axe import AXE
 from hub_driver import EXAMPLE, Hub, Person
-from lab_driver import ARTIFACTS, open_canvas, picture, use_tool, write_notebook
+from lab_driver import ARTIFACTS, code_cell, open_canvas, picture, use_tool, write_notebook
 from page_site import document, node
 from patience import PATIENCE_MS
 from playwright.sync_api import expect
@@ -24,6 +24,16 @@ PASSWORD = "tulip-7-line"
 CRASH = "import os, threading\nthreading.Timer(0.5, os._exit, [1]).start()"
 BATCHES = [{f"measurement_{column}": f"batch {row}" for column in range(7)} for row in range(3)]
 PLOTLY_BYTES = "performance.getEntries().find(each => /plotly/.test(each.name)).transferSize"
+FIELDS = [
+    {"name": "note", "required": False},
+    {"name": "minimum", "type": "number"},
+    {"name": "region", "type": "choice", "choices": ["North", "South"]},
+    {"name": "day", "type": "date", "default": "2024-01-31"},
+    {"name": "orders", "type": "table"},
+]
+QUERY = """SELECT item, sum(n) AS total, :note AS note, :day AS day FROM payload
+WHERE region = :region AND n > :minimum GROUP BY item"""
+ORDERS = b"item;region;n\n" + b"nut;South;2\nbolt;South;1\nnut;North;5\n" * 10_000  # two chunks
 
 
 def plant(title):
@@ -34,6 +44,11 @@ def plant(title):
         node("alarm", "change", "page", name="Alarm", rules=[], y=3),
         node("batches", "change", "page", name="Batches", rules=[], y=4),
         node("page", "report", title=title, url="/line", units={"Oven": "°C"}, **access),
+        node("form", "form", "select", title="Check orders", url="/orders", fields=FIELDS),
+        node("select", "sql", "bars", "result", "file", name="Orders", query=QUERY),
+        node("bars", "plot", "result", kind="bar", xColumn="item", yColumns="total"),
+        node("result", "report", title="Your orders"),
+        node("file", "write table", path="selected.csv"),
         node("crash", "python", code=CRASH),
     ).entries()
 
@@ -144,6 +159,52 @@ def test_a_deployed_report_on_a_phone_survives_a_restart_and_a_revision(server, 
     check_look(phone, "offline")
 
 
+def fill_form(page):
+    expect(page.get_by_label("Minimum")).to_be_visible()
+    for text in ("<i>urgent</i>", "1.5", "S"):
+        page.keyboard.press("Tab")
+        page.keyboard.type(text)
+
+
+def submit(page, content):
+    file = {"name": "orders.csv", "mimeType": "text/csv", "buffer": content}
+    page.get_by_label("Orders (up to 20 MB)").set_input_files(file)
+    page.get_by_role("button", name="Submit").press("Enter")
+
+
+def check_results(page):
+    expect(page.get_by_role("status")).to_have_text("Done.")
+    expect(page.get_by_role("cell")).to_have_text(["nut", "20,000", "<i>urgent</i>", "2024-01-31"])
+    expect(page.locator(".chart .bars")).to_be_attached()
+    with page.expect_download() as download:
+        page.get_by_role("button", name="Download selected.csv").press("Enter")
+    assert download.value.suggested_filename == "selected.csv"
+    assert "nut,20000," in download.value.path().read_text()
+
+
+def test_a_deployed_form_works_on_a_phone_with_the_keyboard(server, phone, page):
+    url = deploy(server)["form"]
+    page.goto(url)
+    phone.goto(url)
+    fill_form(phone)
+    submit(phone, b"PK\x03\x04 not a workbook")
+    expect(phone.get_by_text("could not be read as a table")).to_be_visible()
+    expect(phone.get_by_label("Orders")).to_be_focused()
+    check_look(phone, "form-error")
+
+    server.send("plant", "crash", {})  # the entries stay
+    expect(phone.locator("#connection")).to_contain_text("No connection since")
+    expect(phone.get_by_role("status")).to_contain_text("no longer available")
+    submit(phone, ORDERS)
+    check_results(phone)
+    check_look(phone, "form")
+    deploy(server, "Line 3")
+    phone.reload()
+    check_results(phone)
+    expect(page.get_by_label("Minimum")).to_be_visible()
+    expect(page.locator("#results")).to_be_empty()
+
+
 def log_in(page, url, name):
     page.goto(url)
     page.locator("#username_input").fill(name)
@@ -172,6 +233,16 @@ def test_a_hub_shows_pages_only_while_they_are_shared(hub, page):
         check_look(page, "hub")
         check_restart_and_revision(page, owner)
 
+        page.goto(url)
+        page.get_by_role("link", name="/orders").click()
+        expect(page.get_by_text("may not submit this form")).to_be_visible()
+        owner.share("page", "plant", "ben", "run")
+        page.reload()
+        fill_form(page)
+        submit(page, ORDERS)
+        check_results(page)
+        check_look(page, "hub-form")
+
         owner.withdraw(["page"], "plant")
         expect(page.get_by_text("not shared with you (ben)")).to_be_visible()
 
@@ -188,7 +259,31 @@ flow"""
     editor = open_canvas(page, lab, write_notebook(lab, "served_page.ipynb", code), "page")
     use_tool(editor, "run")
     expect(editor.get_by_text("/sales on port")).to_be_visible()
-    use_tool(editor, "open-page")
+    editor.get_by_role("button", name="Open page").click()
     frame = page.frame_locator(".vgd-page iframe[title='Sales']")
     expect(frame.locator(".chart .js-line").first).to_be_attached()
     picture(page, "open-page")
+
+
+@pytest.mark.shared
+def test_a_form_is_edited_and_tried_on_the_canvas(lab, page):
+    code = f"""import os
+os.environ["VGD_HTTP_PORT"] = "{free_port()}"
+from vgd_kernel import Flow
+flow = Flow("asked")
+flow.form("Ask", fields={{"region": ["North", "South"]}}, id="ask").report("Answer")
+flow"""
+    editor = open_canvas(page, lab, write_notebook(lab, "served_form.ipynb", code), "ask")
+    editor.get_by_test_id("node-ask").dblclick()
+    editor.get_by_label("Label", exact=True).fill("Area")
+    picture(page, "form-editor")
+    editor.get_by_test_id("form-done").click()
+    expect(code_cell(page, 0)).to_contain_text('"label": "Area"')
+    use_tool(editor, "run")
+    expect(editor.get_by_text("/form on port")).to_be_visible()
+    use_tool(editor, "open-page")
+    frame = page.frame_locator(".vgd-page iframe[title='Ask']")
+    frame.get_by_label("Area").select_option("South")
+    frame.get_by_role("button", name="Submit").click()
+    expect(frame.get_by_role("cell")).to_have_text("South")
+    picture(page, "open-form")

@@ -39,6 +39,7 @@ from vgd_kernel.engine.execution.run_components import RunComponents
 from vgd_kernel.engine.execution.shared_state import SharedRunState
 from vgd_kernel.engine.folder import RunFolder
 from vgd_kernel.engine.folder_use import FolderUse
+from vgd_kernel.engine.lifecycle.batches import BatchRunner
 from vgd_kernel.engine.lifecycle.deployment import Deployed, Deployer
 from vgd_kernel.engine.lifecycle.python_environment import open_installation
 from vgd_kernel.engine.lifecycle.repairs import Repairs
@@ -160,6 +161,10 @@ class Run:
             self._starter,
             self._scheduler,
         )
+        batches = BatchRunner(
+            self._components, self._starter, self._scheduler, self._deployer, self.inject
+        )
+        self._components.run_batch = batches.run
         for register in installed_hooks():
             register(self.hooks)
         for name, hook in options.hooks.items():

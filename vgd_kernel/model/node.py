@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
-    "graph", "step output", "runs notebook", "combines inputs", "python code",
+    "graph", "step output", "runs notebook", "combines inputs", "python code", "starts batches",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -77,6 +77,8 @@ Role = Literal[
 - ``runs notebook``: a kernel runs the file in its field ``notebook``, which follows renames.
 - ``combines inputs``: it makes one result of what arrives on several wires.
 - ``python code``: its field ``code`` is Python code that defines ``handle`` or is its body.
+- ``starts batches``: it runs the steps after it as a batch for each event, and they are placed with
+  it (`PlatformContext.run_batch`).
 """
 
 BUILTIN_MODULES = ("vgd_kernel.nodes.", "vgd_kernel.features.")

@@ -42,7 +42,7 @@ from vgd_kernel.toolkit.distribution.placement import placement_of
 from vgd_kernel.toolkit.llm.questions import AnswerHandler, Question
 from vgd_kernel.toolkit.llm.streaming import Pieces
 from vgd_kernel.toolkit.runtime.buffering import Deliveries, Release
-from vgd_kernel.toolkit.runtime.platform_context import StreamObserver, UpstreamNode
+from vgd_kernel.toolkit.runtime.platform_context import Batch, StreamObserver, UpstreamNode
 from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices
 from vgd_kernel.toolkit.security.confinement import TRUSTED
 from vgd_kernel.toolkit.security.confinement_rules import is_allowed
@@ -228,6 +228,17 @@ class NodeContext(CooperationMixin):
     def is_working(self, nodes: Collection[str]) -> bool:
         """Return whether some nodes may still send without a new event."""
         return is_working(self._components, nodes)
+
+    async def run_batch(self, batch: Batch) -> BaseException | None:
+        return await self._components.run_batch(self.id, batch)
+
+    @property
+    def is_batch_step(self) -> bool:
+        return self._components.plan.is_batch_step(self.id)
+
+    @property
+    def batch(self) -> Batch | None:
+        return self._components.batches.get(self.id)
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         def hear(failed: str, author: str, error: object, msg: Message | None, _: bool) -> None:

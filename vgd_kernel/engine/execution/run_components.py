@@ -28,7 +28,7 @@ from vgd_kernel.engine.scheduling.timers import Timers
 from vgd_kernel.engine.state.acknowledgements import Custody
 from vgd_kernel.engine.state.contexts import Contexts
 from vgd_kernel.model.message import Message
-from vgd_kernel.toolkit.runtime.platform_context import StreamObserver
+from vgd_kernel.toolkit.runtime.platform_context import Batch, StreamObserver
 
 Closer = Callable[[], Awaitable[None] | None]
 
@@ -58,6 +58,8 @@ class RunComponents:
         hooks_need_payloads: Returns whether any hook may read payloads.
         holds_messages: Returns whether the debugger has paused any message.
         has_started_steps: The first steps have got their message.
+        run_batch: Runs a batch for a source; see `PlatformContext.run_batch`.
+        batches: The batch that is running, by the ID of each of its steps.
     """
 
     run_id: str
@@ -93,3 +95,5 @@ class RunComponents:
     hooks_need_payloads: Callable[[], bool] = bool
     holds_messages: Callable[[], bool] = bool
     has_started_steps: bool = False
+    run_batch: Callable[[str, Batch], Awaitable[BaseException | None]] = field(init=False)
+    batches: Mapping[str, Batch] = field(default_factory=dict)

@@ -35,7 +35,9 @@ def upstream_of(components: RunComponents, id: str) -> dict[str, UpstreamNode]:
     if plan.is_batch and not _is_fed_by_worker(components, nodes):
         return nodes
     for id, node in nodes.items():
-        if node.waits and not (plans[id].settings.wait or _waits_after_steps(nodes, id)):
+        if not node.waits or plan.is_batch_step(id):
+            continue
+        if not (plans[id].settings.wait or _waits_after_steps(nodes, id)):
             nodes[id] = replace(node, waits=False)
     return nodes
 

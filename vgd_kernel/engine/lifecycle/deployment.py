@@ -84,6 +84,7 @@ class Change:
         closing: See `Differences`.
         keeps_data: The stopped nodes restart with their contexts, states and held messages.
         moved: Stopped nodes that only change their engine, and so keep their contexts.
+        redelivers: In a run with custody, the stopped nodes get their unfinished messages again.
     """
 
     plan: Plan
@@ -93,6 +94,7 @@ class Change:
     closing: Mapping[str, int] = field(default_factory=dict)
     keeps_data: bool = False
     moved: frozenset[str] = frozenset()
+    redelivers: bool = True
 
 
 def plan_change(
@@ -177,13 +179,17 @@ async def deploy(
         custody.collect(stopped)
     was_heard, was_free = components.reports.routing.completes.keys(), components.order.free
     rewired = _apply_plan(components, change, scheduler)
+    if not change.redelivers:
+        custody.discard(stopped)
+        for id in stopped:
+            components.contexts.logs.pop(id, None)
     starting = [nodes[id] for id in change.touched if id in nodes and nodes[id].target is None]
     starter.reshare_clones(nodes[id] for id in rewired)
     heard_anew = was_heard ^ components.reports.routing.completes.keys()
     for id in heard_anew | (was_free ^ components.order.free):
         if id in nodes:
             starter.renew(nodes[id])
-    if custody.is_on and not change.keeps_data:
+    if custody.is_on and change.redelivers and not change.keeps_data:
         from vgd_kernel.engine.execution.restarts import restart_loops  # slow to import
 
         restart_loops(components, {node.id for node in starting})

@@ -14,6 +14,7 @@ from typing import Any, cast
 
 import msgspec
 
+from vgd_kernel.engine.planning.batch_steps import BatchSteps, batch_steps
 from vgd_kernel.engine.planning.environment import Environment
 from vgd_kernel.model.catalog.community import Guest
 from vgd_kernel.model.catalog.labels import reported_name
@@ -133,6 +134,14 @@ class Plan:
     def is_batch(self) -> bool:
         """Whether no node listens or repeats."""
         return not self.listeners()
+
+    @cached_property
+    def batch_steps(self) -> Mapping[str, BatchSteps]:
+        """The steps of each source that runs a batch for each event, such as a form."""
+        return batch_steps(self.nodes)
+
+    def is_batch_step(self, id: str) -> bool:
+        return any(id in steps.all for steps in self.batch_steps.values())
 
     def listeners(self) -> set[str]:
         """Return the IDs of the nodes that listen or repeat. A flow without any is a batch."""

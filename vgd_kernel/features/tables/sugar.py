@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import math
 import operator
@@ -251,6 +252,55 @@ _ORDER = Parameter(
 )  # fmt: skip
 
 
+_FIELD_TYPES: Mapping[Any, str] = {str: "text", float: "number", datetime.date: "date"}
+
+
+def _write_form_fields(fields: Any) -> Fields:
+    from vgd_kernel.features.tables.pages.fields import FormField
+
+    if isinstance(fields, Mapping):
+        fields = [{"name": name, **_form_field(kind)} for name, kind in fields.items()]
+    _, write, _ = rows_of(FormField)
+    return {"fields": write(fields)}
+
+
+def _form_field(kind: Any) -> dict[str, Any]:
+    """Return the settings of a field that is given as a type, its choices, or its settings."""
+    settings: dict[str, Any]
+    if isinstance(kind, str | type):
+        settings = {"type": kind}
+    elif isinstance(kind, Mapping):
+        settings = dict(kind)
+    else:
+        settings = {"choices": list(kind)}
+    if "choices" in settings and settings.setdefault("type", "choice") != "choice":
+        raise NodeArgumentError('Only a field of the type "choice" has choices.')
+    if settings.get("type") in _FIELD_TYPES:
+        settings["type"] = _FIELD_TYPES[settings["type"]]
+    if isinstance(settings.get("default"), datetime.date):
+        settings["default"] = settings["default"].isoformat()
+    return settings
+
+
+def _read_form_fields(entry: Fields) -> Any:
+    fields = {}
+    for row in entry["fields"]:
+        if row.keys() == {"name", "type"}:
+            fields[row["name"]] = row["type"]
+        elif row.keys() == {"name", "type", "choices"} and row["type"] == "choice":
+            fields[row["name"]] = row["choices"]
+        else:
+            return entry["fields"]
+    return fields
+
+
+_FORM_FIELDS = Parameter(
+    "fields", "Mapping[str, Any] | Sequence[Mapping[str, Any]]", ("fields",), _write_form_fields,
+    _read_form_fields,
+    'By name: "text", "number", "date", "table", "file", a list of choices, or a dict of settings.',
+)  # fmt: skip
+
+
 def _tidy_rows(node: Node, field: str, is_new: bool) -> list[dict[str, Any]]:
     # only the canvas needs it, and it imports the types of several steps
     from vgd_kernel.features.tables.form_rows import tidy_rows
@@ -386,6 +436,10 @@ _METHODS = {
         lists=("yColumns",),
         columns=("xColumn", "yColumns", "color", "facet", "latitude", "longitude", "region"),
         example='node.plot(kind="bar", x="region", y="revenue")',
+    ),
+    "form": Sugar(
+        parameters=(_FORM_FIELDS,),
+        example='flow.form("Sales", url="/sales", fields={"region": ["North", "South"]})',
     ),
     "report": Sugar(
         parameters=(_ORDER,), example='flow.gather(table, chart).report("Sales", path="sales.html")'

@@ -100,9 +100,12 @@ def _branch(upstream: Upstream, sender: str, last: str, first: str) -> Branch:
     configs = {id: config for id in own if (config := upstream[id].config) is not None}
     roots = {id for id in own if not upstream[id].senders}
     sources = {id: configs[id] for id in roots if id in configs}
-    first_steps = {id for id in sources if upstream[id].is_first_step}
+    # a form's message begins a batch, as a first step's does
+    forms = {id for id, node in sources.items() if "starts batches" in node.spec.roles}
+    first_steps = {id for id in sources if upstream[id].is_first_step} | forms
     at_start = {id for id, node in sources.items() if node.fires_on() == "start"}
-    listens = any(n.listens_or_repeats() and builtin_type(n) != "inject" for n in sources.values())
+    others = (node for id, node in sources.items() if id not in forms)
+    listens = any(node.listens_or_repeats() and builtin_type(node) != "inject" for node in others)
     return Branch(
         sender,
         last,

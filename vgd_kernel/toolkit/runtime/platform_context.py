@@ -43,6 +43,22 @@ class UpstreamNode:
     env: Callable[[str], Any] = field(default=lambda name: UNDEFINED, compare=False)
 
 
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """A message that `PlatformContext.run_batch` runs through the steps after its source.
+
+    Attributes:
+        subject: What the steps work for, such as the submission of a form.
+        timeout_s: The time limit, which does not count the wait for earlier batches.
+        on_progress: Gets the numbers of finished steps and of all steps.
+    """
+
+    msg: Message
+    subject: object
+    timeout_s: float
+    on_progress: Callable[[int, int], None]
+
+
 class PlatformContext(Context, Protocol):
     """The full context of a node, including its internal members."""
 
@@ -90,6 +106,21 @@ class PlatformContext(Context, Protocol):
 
     def is_working(self, nodes: Collection[str]) -> bool:
         """Return whether some nodes may still send without a new event from outside."""
+
+    async def run_batch(self, batch: Batch) -> BaseException | None:
+        """Restart the steps after this node, send them a message, and wait until they are done.
+
+        Returns the first error that nothing has caught. The node needs the role ``starts batches``.
+        A step whose config has a true ``outlasts_batches`` is neither restarted nor awaited.
+        """
+
+    @property
+    def is_batch_step(self) -> bool:
+        """Whether this node is a step of some node's `run_batch`."""
+
+    @property
+    def batch(self) -> Batch | None:
+        """The batch that this node is a step of now."""
 
     def on_any_error(self, call: Callable[[str, Message | None], None]) -> None:
         """Register a callback for ``(node ID, message)`` of the run's errors, caught or not."""

@@ -76,8 +76,13 @@ def declared_routes(
 
 def serves_http(entry: Entry) -> bool:
     if has_type(entry, *PAGE_TYPES):
-        return bool(entry.get("url"))
+        return bool(_page_url(entry))
     return entry["type"] in _DASHBOARDS or has_type(entry, *_TYPES)
+
+
+def _page_url(entry: Entry) -> str:
+    default = "/form" if has_type(entry, "form") else ""
+    return str(entry.get("url", default) or "")
 
 
 def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
@@ -102,8 +107,8 @@ def _claims(entry: Entry) -> Iterator[tuple[str, Claim]]:
     elif type in _QUESTIONS and text("url").strip():
         yield "questions", Claim("http", "GET", prefix(text("url")) or "/")
         yield "questions", Claim("http", "POST", f"{prefix(text('url'))}/:id")
-    elif type in PAGE_TYPES and text("url"):
-        yield type, Claim("app", "", prefix(text("url")))
+    elif type in PAGE_TYPES and _page_url(entry):
+        yield type, Claim("app", "", prefix(_page_url(entry)))
     elif type in _DASHBOARDS:
         yield "dashboard", Claim("app", "", prefix(text("path") or _DASHBOARDS[type]))
 

@@ -22,7 +22,7 @@ from vgd_kernel.model.registry import Registry, has_type, mention
 _NO_SOURCES = LISTENERS | {"comment", "link in", "tool"}
 """Nodes without an input whose messages come from inside the flow, if they have any."""
 
-_CONVERSING = frozenset({"ask a person", "chat in", "langgraph", "offer"})
+_CONVERSING = frozenset({"ask a person", "chat in", "form", "langgraph", "offer"})
 """These nodes' open conversations live in one replica, and would be lost with the canary."""
 
 _STATEFUL = frozenset({"agent", "batch", "chat", "delay", "join", "rbe", "sort", "trigger"})

@@ -69,6 +69,7 @@ class PageNode(NodeWithCredentials):
         key = hmac.digest(_PROCESS_SECRET, identity.encode(), "sha256").hex()
         access = Access(password=self._credentials["password"], is_public=self.public, key=key)
         app = PageApp(access, serve)
+        ctx.on_close(app.close)  # after its route is gone, so that no visitor comes meanwhile
         server = ctx.service(HttpServer)  # type: ignore[type-abstract]  # by protocol
         try:
             ctx.on_close(server.add_app(path, app))
@@ -76,7 +77,6 @@ class PageNode(NodeWithCredentials):
             ctx.status("red", "ring", error.seen)
             ctx.log(f"The page is unavailable: {error}", level="warn")
             return
-        ctx.on_close(app.close)
         ctx.offer(PAGE_KEY, lambda: key)
         if server.detour:
             ctx.log(server.detour, level="warn")

@@ -102,7 +102,9 @@ def streaming(
     """Return the *write table* handler for any table; ``write`` gets only in-memory ones."""
 
     async def work(msg: Message) -> Message | None:
-        if is_deferred(table := msg.get("payload")) and (planner := planner_of(ctx)):
+        table = msg.get("payload")
+        may_stream = platform(ctx).batch is None  # a form's download is written from memory
+        if may_stream and is_deferred(table) and (planner := planner_of(ctx)):
             return await hand_over(ctx, msg, [table], planner.write(ctx, node, msg, write))
         return await hand_over(ctx, msg, [table], write(msg))
 

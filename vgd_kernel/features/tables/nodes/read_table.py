@@ -70,7 +70,7 @@ _ON_MISFIT = {"warn": "Warn and continue", "fail": "Stop with an error"}
 _WITH_LAYOUT = {"format": ["", "csv", "excel"]}
 _WITH_SHEETS = {"format": ["", "excel", "sqlite", "json"]}
 
-_OPENED = (
+TABLE_SUFFIXES = (
     ".csv", ".tsv", ".tab", ".xlsx", ".xlsm", ".xlsb", ".xls", ".ods", ".parquet", ".pq",
     ".feather", ".arrow", ".jsonl", ".ndjson", ".csv.gz", ".tsv.gz", ".jsonl.gz", ".csv.zip",
 )  # fmt: skip
@@ -203,7 +203,7 @@ class ReadTable(TableFileNode):
             "read csv",
             "read excel",
         ),
-        browse={"path": Browse("any", opens=_OPENED)},
+        browse={"path": Browse("any", opens=TABLE_SUFFIXES)},
     )
     always_returns: ClassVar[bool] = True
     is_repeatable: ClassVar[bool] = True

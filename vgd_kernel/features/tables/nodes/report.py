@@ -14,6 +14,7 @@ from pydantic import Field
 from vgd_kernel.features.tables.model import PAGE_SUFFIX, PDF_SUFFIX, Publishing
 from vgd_kernel.features.tables.nodes._page_node import PageNode
 from vgd_kernel.features.tables.nodes._report_parts import Part, check_room, layout_of, part_of
+from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, counted
 from vgd_kernel.features.tables.nodes._warnings import summarize
 from vgd_kernel.features.tables.preview import Arrival, Preview
@@ -138,6 +139,11 @@ class Report(PageNode):
     def heading(self) -> str:
         return self.title or self.name or "Report"
 
+    @property
+    def outlasts_batches(self) -> bool:
+        """Whether it is a live page, which a form's submissions update for all its viewers."""
+        return bool(self.url)
+
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the page's warnings, and errors for inputs that it cannot show."""
         notes: list[str] = []
@@ -235,6 +241,8 @@ class SectionCollector:
         if silent:
             due = len(set(wires))
             self._ctx.status("blue", "ring", f"{due - len(silent)} of {due} sections")
+            if self._ctx.is_batch_step and self._ctx.batch is None:
+                return  # the other sections are not late: they come with a form's submission
         if self._timer is None or not (silent or self._is_complete):  # a stream never postpones it
             self._stop_timer()
             self._is_complete = not silent
@@ -274,11 +282,18 @@ class SectionCollector:
             self._older, self._fresh, self._steps = older | fresh, {}, {}
             order = {id: at for at, (id, _) in enumerate(senders)}
             parts = sorted(self._older.values(), key=lambda part: order.get(part.sender, 0))
+            if submission := submission_of(ctx):
+                parts = [part.redacted() for part in parts]
             try:
-                _, html = await asyncio.to_thread(_render, self._node, parts, warnings, ctx.time())
+                view, html = await asyncio.to_thread(
+                    _render, self._node, parts, warnings, ctx.time()
+                )
                 path = await self._write(PAGE_SUFFIX, html.encode(errors="replace"))
-                link = {"path": str(path), "name": path.name, "title": self._node.heading}
-                ctx.display({REPORT_MIME: link, "text/plain": f"{path.name}"})
+                if submission:
+                    submission.reports[ctx.id] = view
+                else:
+                    link = {"path": str(path), "name": path.name, "title": self._node.heading}
+                    ctx.display({REPORT_MIME: link, "text/plain": f"{path.name}"})
                 msg |= {"topic": self._node.heading, "payload": html, "filename": str(path)}
                 if self._node.pdf:
                     ctx.status("blue", "ring", "printing")
@@ -292,8 +307,10 @@ class SectionCollector:
         ctx.send(msg)
 
     async def _write(self, suffix: str, data: bytes) -> Path:
-        """Write the file where the form says, and in a job's run also among its results."""
+        """Write the file where the form says, and among the results of a job or submission."""
         node, folder = self._node, self._publishing.run_folder
+        if submission := submission_of(self._ctx):
+            folder = submission.folder
         stem = expand_path(_stem(node), self._ctx.env, self._ctx.time())
 
         def store() -> Path:

@@ -25,6 +25,7 @@ from vgd_kernel.features.tables.nodes._formats.options import Format, Options, T
 from vgd_kernel.features.tables.nodes._frames import table_payload, to_frame, to_table
 from vgd_kernel.features.tables.nodes._planning import before_write, streaming
 from vgd_kernel.features.tables.nodes._step import ColumnNames
+from vgd_kernel.features.tables.nodes._submissions import submission_of
 from vgd_kernel.features.tables.nodes._table import OUTPUT_COLOR, PandasCode, Table, counted
 from vgd_kernel.features.tables.nodes._table_files import (
     AS_TEXT,
@@ -286,6 +287,14 @@ class WriteTable(TableFileNode):
             reuse = partial(reuse_of(ctx, self), inputs=frame, writes=Path(name).expanduser())
             return len(frame), escaped, once(frame, lambda: reuse(save))
 
+        def store_download(msg: Message, path: Path) -> None:
+            """Write a visitor's own copy, since the named file may have the data of others."""
+            from vgd_kernel.features.tables.nodes._formats.writing import write
+            from vgd_kernel.features.tables.nodes._helpers.arrow_columns import as_stored
+
+            frame = as_stored(to_table(table_payload(msg)))
+            write(frame, str(path), self.file_style(), publishing, Options())
+
         async def work(msg: Message) -> Message:
             began_s = time.perf_counter()
             ctx.status("blue", "ring", "writing")
@@ -297,6 +306,10 @@ class WriteTable(TableFileNode):
                 with numbered_by(input_jumps(ctx, msg)):
                     rows, escaped, warnings = await asyncio.to_thread(
                         store, msg, locate(name), once
+                    )
+                if (submission := submission_of(ctx)) and not (self.append or self.partition_by):
+                    await asyncio.to_thread(
+                        store_download, msg, submission.folder / Path(name).name
                     )
             except FlowError as error:
                 ctx.status("red", "ring", error.seen[:80])

@@ -5,5 +5,6 @@ WebSocket (`app`). The password, the data, uploads and downloads all travel over
 therefore needs no cookie, works in the sandbox of a proxy, and has one place that checks `access`.
 
 - `broadcast`: sends the changes of a live report to all its viewers.
+- `form_page`: a form's side of the socket. `fields`: parses entries. `submission`: holds results.
 - ``browser``: the scripts and styles of the document.
 """

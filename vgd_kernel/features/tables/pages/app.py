@@ -81,10 +81,11 @@ class PageApp:
         self._visits: set[asyncio.Task[None]] = set()
         self._loading = asyncio.Lock()  # many first visitors must not compress Plotly at once
 
-    def close(self) -> None:
+    async def close(self) -> None:
         """Disconnect all visitors. Their browsers connect again, under the rules of that time."""
         for visit in self._visits:
             visit.cancel()
+        await asyncio.gather(*self._visits, return_exceptions=True)
 
     async def __call__(self, scope: Any, receive: Receive, send: Send) -> None:
         request = Request(scope)

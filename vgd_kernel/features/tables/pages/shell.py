@@ -15,7 +15,12 @@ from vgd_kernel.features.tables.nodes._page.plotly_script import plotly_script
 _BROWSER = Path(__file__).with_name("browser")
 _REPORT = Path(__file__).parents[1] / "nodes" / "_page"
 _STYLES = (_REPORT / "page.css", _BROWSER / "shell.css")
-_SCRIPTS = (_REPORT / "chart.js", _BROWSER / "report.js", _BROWSER / "shell.js")
+_SCRIPTS = (
+    _REPORT / "chart.js",
+    _BROWSER / "report.js",
+    _BROWSER / "form.js",
+    _BROWSER / "shell.js",
+)
 
 
 @dataclass(frozen=True, slots=True)

@@ -25,7 +25,7 @@ function isNew(box, value) {
 function showReport(box, report) {
   const { rows, warnings } = report;
   if (isNew(box, [warnings, rows.map(row => row.tiles.map(tile => tile.kind))])) {
-    for (const chart of box.querySelectorAll('.js-plotly-plot')) Plotly.purge(chart);
+    purgeCharts(box);
     box.innerHTML = warnings;
     for (const { name, tiles } of rows) {
       box.append(element('div', { className: name }, ...tiles.map(emptyTile)));
@@ -57,13 +57,18 @@ function showTile(body, { html }) {
   const before = body.querySelector('.scrolled');
   const hadFocus = before === document.activeElement;
   const scrollLeft = before?.scrollLeft ?? 0;
-  for (const chart of body.querySelectorAll('.js-plotly-plot')) Plotly.purge(chart);
+  purgeCharts(body);
   body.innerHTML = html;
   for (const unused of body.querySelectorAll('img, h2:empty')) unused.remove();
   const table = body.querySelector('.scrolled');
   if (!table) return;
   Object.assign(table, { tabIndex: 0, scrollLeft });
   if (hadFocus) table.focus({ preventScroll: true });
+}
+
+/** Releases the listeners of charts that are about to be removed. */
+function purgeCharts(box) {
+  for (const chart of box.querySelectorAll('.js-plotly-plot')) Plotly.purge(chart);
 }
 
 let plotlyLoading;

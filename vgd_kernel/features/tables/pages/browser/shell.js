@@ -34,6 +34,10 @@ function remember(name, value) {
   }
 }
 
+function isConnected() {
+  return socket?.readyState === WebSocket.OPEN;
+}
+
 function send(frame) {
   socket.send(JSON.stringify(frame));
 }
@@ -46,7 +50,8 @@ function connect() {
   socket.onclose = ({ code }) => (code === LOGIN_EXPIRED ? location.reload() : reconnect());
   socket.onmessage = ({ data }) => {
     silentPings = 0;
-    receive(JSON.parse(data));
+    if (data instanceof Blob) form.chunks.push(data);
+    else receive(JSON.parse(data));
   };
 }
 
@@ -69,7 +74,7 @@ function ping() {
   if (!socket) return;
   silentPings += 1;
   if (silentPings > MAX_SILENT_PINGS) reconnect();
-  else if (socket.readyState === WebSocket.OPEN) socket.send('ping');
+  else if (isConnected()) socket.send('ping');
 }
 
 function receive(frame) {
@@ -82,6 +87,7 @@ function receive(frame) {
     byId('login').hidden = true;
     byId('content').hidden = false;
   }
+  receiveFormFrame(frame);
   if (frame.view) state.view = frame.view;
   frame.changes?.forEach(applyChange);
   if (frame.view || frame.changes) renderSoon();
@@ -103,8 +109,14 @@ function renderSoon() {
 
 function render() {
   if (!state.view) return;
-  showHeading(state.view);
-  showReport(byId('content'), state.view);
+  const isReport = 'rows' in state.view;
+  byId('form').hidden = isReport;
+  if (isReport) {
+    showHeading(state.view);
+    showReport(byId('results'), state.view);
+  } else {
+    showSubmission(state.view);
+  }
 }
 
 function showHeading({ title, introduction }) {
@@ -134,6 +146,7 @@ byId('login').onsubmit = event => {
   password = byId('password').value;
   connect();
 };
+byId('form').onsubmit = submitForm;
 darkScheme.onchange = followTheme;
 followTheme();
 setInterval(ping, PING_MS);

@@ -1,0 +1,268 @@
+"""The form source, on a real port."""
+
+import asyncio
+import datetime
+import io
+from pathlib import Path
+
+import aiohttp
+import pandas as pd
+import pytest
+from page_site import document, node, serving, texts
+from waiting import until
+
+from vgd_kernel import Flow
+from vgd_kernel.features.tables.pages import form_page
+from vgd_kernel.features.tables.pages.fields import EntryError, FormField
+
+pytestmark = pytest.mark.asyncio
+
+NAME, ORDERS = {"name": "name"}, {"name": "orders", "type": "file"}
+BLOCK = "import asyncio\nasync def handle(msg):\n    await asyncio.Event().wait()"
+
+
+@pytest.fixture(autouse=True)
+def folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+def form(*targets, fields=(NAME,), **settings):
+    return node("form", "form", *targets, url="/page", fields=list(fields), **settings)
+
+
+async def send(site, **values):
+    """Submit as a new visitor, and return their browser. An upload is its name and content."""
+    browser = await site.visit()
+    files = {name: value for name, value in values.items() if isinstance(value, tuple)}
+    entries = values | {name: file[0] for name, file in files.items()}
+    sizes = {name: len(file[1]) for name, file in files.items()}
+    await browser.socket.send_json({"submit": entries, "sizes": sizes})
+    while not {"token", "refused"} & (frame := await browser.receive()).keys():
+        if "upload" in frame:
+            await browser.socket.send_bytes(files[frame["upload"]][1][frame["offset"] :][:20])
+    return browser
+
+
+async def result(browser):
+    return await browser.view(lambda view: view["state"] != "running")
+
+
+async def submit(site, **values):
+    return await result(await send(site, **values))
+
+
+async def download(browser, name):
+    await browser.socket.send_json({"download": name})
+    content = b""
+    while (frame := await browser.socket.receive()).type == aiohttp.WSMsgType.BINARY:
+        content += frame.data
+    return content
+
+
+@pytest.mark.parametrize(
+    ("type", "text"),
+    [
+        ("text", " "),
+        ("text", "x" * 10_001),
+        ("number", "1,5"),
+        ("number", "nan"),
+        ("number", "1e999"),
+        ("date", "2023-02-29"),
+        ("choice", "West"),
+    ],
+    ids=lambda text: text[:10],
+)
+async def test_an_entry_must_suit_its_field(type, text):
+    with pytest.raises(EntryError):
+        FormField(name="a", type=type, choices=["North"]).parse(text)
+
+
+async def test_a_submission_sends_one_message_of_typed_values():
+    flow = Flow("survey")
+    note = {"required": False}
+    fields = {"name": str, "n": "number", "day": datetime.date, "year": [2023, 2024], "note": note}
+    flow.form("Survey", url="/page", fields=fields, id="form")
+    async with serving(
+        form("end", fields=flow.find("form")["fields"]), node("end", "debug")
+    ) as site:
+        msgs = []
+        site.run.tap("end", msgs.append)
+        entries = {
+            "name": "${HOME} {{x}}",
+            "n": str(2**60 + 1),
+            "day": "2024-01-31",
+            "year": "2024",
+        }
+        refused = await send(site, **entries | {"n": "many"})
+        assert refused.state["errors"] == {"n": "Enter a number."}
+        assert (await submit(site, **entries, filename="x"))["state"] == "done"
+    (msg,) = msgs
+    assert msg["payload"] == msg["params"] == entries | {"n": 2**60 + 1, "note": None}
+    assert not Path(msg["download_folder"]).exists()
+
+
+async def test_an_upload_is_read_as_read_table_reads_it_and_other_files_are_bytes(folder):
+    content = "Orders\n\nzip;Größe;day\n01067;1,5;03/04/2024\n10115;2,25;05/06/2024\n".encode(
+        "cp1252"
+    )
+    (folder / "a.csv").write_bytes(content)
+    reader = node("read", "read table", "end", path="a.csv")
+    async with serving(form("end", fields=[ORDERS]), reader, node("end", "debug")) as site:
+        msgs = []
+        site.run.tap("end", msgs.append)
+        await until(lambda: msgs)
+        view = await submit(site, orders=("../a.csv", content))
+        await submit(site, orders=("a.png", b"\x89PNG"))
+    read, table, image = msgs
+    pd.testing.assert_frame_equal(table["payload"], read["payload"])
+    assert view["warnings"] == table["warnings"] == read["warnings"]
+    assert (table["uploads"], image["payload"]) == ({"orders": "a.csv"}, b"\x89PNG")
+
+
+async def test_visitors_get_only_their_own_report_and_downloads(folder):
+    (folder / "prices.csv").write_text("item,price\nnut,2\nbolt,3\n")
+    pd.DataFrame({"salary": [1]}).to_excel(folder / "out.xlsx", sheet_name="private")
+    async with serving(
+        form("join", fields=[ORDERS]),
+        node("prices", "read table", "join", path="prices.csv"),
+        node("join", "join tables", "page", "out", "log", "count", right="prices"),
+        node("count", "plot", "page", window=10, y=9),
+        node("page", "report", title="Priced"),
+        node("out", "write table", path="out.xlsx", sheet="priced"),
+        node("log", "write table", path="all.csv", append=True),
+    ) as site:
+        prices = {"nut": 2, "bolt": 3}
+        files = [("o.csv", f"item,who\n{item},a\n".encode()) for item in prices]
+        browsers = await asyncio.gather(*(send(site, orders=file) for file in files))
+        for browser, (item, price) in zip(browsers, prices.items(), strict=True):
+            view = await result(browser)
+            (report,) = view["reports"]
+            assert texts(report)[0] == f"item who price {item} a {price}"
+            assert report["rows"][0]["tiles"][1]["figure"]["data"][0]["y"] == [price]
+            assert view["downloads"] == ["out.xlsx", "priced.report.html"]
+            sheets = pd.read_excel(
+                io.BytesIO(await download(browser, "out.xlsx")), None, engine="openpyxl"
+            )
+            assert {name: list(rows["item"]) for name, rows in sheets.items()} == {"priced": [item]}
+            assert await download(browser, str(folder / "all.csv")) == b""
+
+        other = await site.visit()
+        await other.receive()
+        assert await download(other, "out.xlsx") == b""
+        await other.socket.send_json({"resume": "guessed"})
+        assert "refused" in await other.receive()
+        await other.socket.send_json({"resume": browser.state["token"]})
+        assert await other.view() == view
+        assert site.logs("warn", "error") == []
+    assert len(pd.read_csv(folder / "all.csv")) == 2
+
+
+async def test_a_step_waits_for_its_inputs_and_a_failure_shows_no_code(folder):
+    (folder / "a.csv").write_text("a,b\nx,y\n")
+    check = "assert msg['payload']['name'] != 'bad', 'internal detail'\nreturn msg"
+    async with serving(
+        form("check", "other"),
+        node("check", "python", "read", code=check),
+        node("other", "change", "read", "page", rules=[]),
+        node("side", "sql", "read", query="SELECT 1"),
+        node("read", "read table", "page", path="a.csv", y=9),
+        node("page", "report", wait=86_400),
+    ) as site:
+        failed = await submit(site, name="bad")
+        assert failed["state"] == "failed"
+        assert "internal" not in str(failed)
+        assert f"{failed['text'].split()[-1]} failed: internal detail" in site.logs("warn")[0]
+        view = await submit(site, name="<b>Ada</b>")
+        assert texts(view["reports"][0]) == ["name <b>Ada</b>", "a b x y"]
+        counters = site.run.counters()
+        assert (counters["read"].sent, counters["side"].sent) == ((1,), (2,))
+
+
+@pytest.mark.parametrize(
+    ("content", "text"), [(b"a,b\nx,1\n", 'no column "id"'), (b"id,b\nx,1\nx,2\n", '"id"')]
+)
+async def test_a_visitor_learns_what_is_wrong_with_their_table(content, text):
+    check = node("check", "check table", rules=[{"test": "unique", "columns": ["id"]}])
+    async with serving(form("check", fields=[ORDERS]), check) as site:
+        view = await submit(site, orders=("o.csv", content))
+        assert text in view["text"]
+        assert "Check your file" in view["text"]
+
+
+async def test_a_catch_branch_gives_a_message_of_its_own():
+    async with serving(
+        form("work"),
+        node("work", "python", code="raise ValueError"),
+        node("catch", "catch", "text"),
+        node("text", "template", "page", template="Call the office."),
+        node("page", "report"),
+    ) as site:
+        assert texts((await submit(site, name="a"))["reports"][0]) == ["Call the office."]
+
+
+async def test_a_live_report_after_a_form_keeps_its_viewers():
+    async with serving(form("live"), node("live", "report", url="/live")) as site:
+        viewer = await site.visit("/live")
+        assert (await submit(site, name="Ada"))["reports"] == []
+        assert texts(await viewer.view(texts)) == ["name Ada"]
+
+
+async def test_nodes_of_a_stream_keep_their_state_and_show_the_visitor_nothing():
+    async with serving(
+        form("chart"),
+        node("clock", "inject", "chart", repeat="86400"),
+        node("chart", "plot", "page", window=5, kind="bar", xColumn="name"),
+        node("page", "report"),
+    ) as site:
+        for name in "ab":
+            assert (await submit(site, name=name))["reports"] == []
+        assert len(site.run.snapshot()["states"]["chart"]["rows"]) == 2
+
+
+async def test_bytes_go_to_read_table_and_a_table_is_stored_beside_other_values():
+    async with serving(
+        form("read", fields=[NAME, {"name": "orders", "type": "bytes"}]),
+        node("read", "read table", "store", dateOrder="dmy"),
+        node("store", "sql", "query", table="orders", file="a.db"),
+        node(
+            "query", "sql", "page", file="a.db", query="SELECT item, date(day) AS day FROM orders"
+        ),
+        node("page", "report"),
+    ) as site:
+        view = await submit(site, name="a", orders=("o.csv", b"item,day\nnut,03/04/2024\n"))
+        assert site.logs("warn", "error") == []
+        assert texts(view["reports"][0]) == ["item day nut 2024-04-03"]
+
+
+async def test_a_skipped_step_fails_the_submission():
+    async with serving(form("page"), node("page", "report", columns=99)) as site:
+        assert (await submit(site, name="a"))["state"] == "failed"
+
+
+async def test_a_submission_that_takes_too_long_is_stopped():
+    async with serving(form("work", timeout_s=0.05), node("work", "python", code=BLOCK)) as site:
+        assert "took too long" in (await submit(site, name="a"))["text"]
+        await site.run.idle()
+
+
+async def test_a_new_revision_fails_the_running_submission_and_runs_the_waiting_one(monkeypatch):
+    monkeypatch.setattr(form_page, "MAX_UNFINISHED", 2)
+    async with serving(form("work"), node("work", "python", code=BLOCK)) as site:
+        first, second, third = [await send(site, name=name) for name in "abc"]
+        assert "too many" in third.state["refused"]
+        await first.view(lambda view: view["text"] == "Working…")
+        fixed = node("work", "python", code="return msg")
+        await site.run.deploy(document(form("work"), fixed), "nodes")
+        assert [(await result(each))["state"] for each in (first, second)] == ["failed", "done"]
+
+
+async def test_uploads_and_rates_have_limits():
+    async with serving(form(fields=[ORDERS], max_upload_mb=0.001, per_minute=2)) as site:
+        assert "0.001 MB" in (await send(site, orders=("a.bin", bytes(1001)))).state["refused"]
+        browser = await site.visit()
+        await browser.socket.send_json({"submit": {"orders": "a.bin"}, "sizes": {"orders": 1}})
+        await browser.socket.send_bytes(bytes(2000))
+        assert not any(["token" in frame.json() async for frame in browser.socket])
+        assert (await submit(site, orders=("a.bin", bytes(1000))))["state"] == "done"
+        assert "too many" in (await send(site, orders=("a.bin", b"a"))).state["refused"]

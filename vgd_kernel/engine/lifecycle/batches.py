@@ -1,0 +1,127 @@
+"""Runs a source's message as a batch of its own, inside a run that keeps listening.
+
+Batches take turns, and their steps restart before each one. So no table, section or state of one
+batch can reach the next, whatever the steps hold, while the canvas still shows their data.
+"""
+
+from __future__ import annotations
+
+import asyncio
+from collections.abc import Callable, Collection
+
+from vgd_kernel.engine.execution import diagnosis
+from vgd_kernel.engine.execution.run_components import RunComponents
+from vgd_kernel.engine.execution.upstream import is_working
+from vgd_kernel.engine.lifecycle.deployment import Change, Deployer, deploy
+from vgd_kernel.engine.lifecycle.starter import Starter
+from vgd_kernel.engine.planning.batch_steps import BatchSteps
+from vgd_kernel.engine.scheduling.scheduler import Scheduler
+from vgd_kernel.model.errors import FlowError, NodeTimeoutError
+from vgd_kernel.model.message import Message
+from vgd_kernel.toolkit.runtime.platform_context import Batch
+
+
+class BatchRunner:
+    """Implements `PlatformContext.run_batch` for one run."""
+
+    def __init__(
+        self,
+        components: RunComponents,
+        starter: Starter,
+        scheduler: Scheduler,
+        deployer: Deployer,
+        inject: Callable[[str, Message], None],
+    ) -> None:
+        self._components = components
+        self._starter = starter
+        self._scheduler = scheduler
+        self._deployer = deployer
+        self._inject = inject
+        self._turn = asyncio.Lock()
+
+    async def run(self, source: str, batch: Batch) -> BaseException | None:
+        components = self._components
+        async with self._turn:
+            async with self._deployer.lock:
+                steps = components.plan.batch_steps[source]
+                await self._restart(steps.all)
+            components.batches = dict.fromkeys(steps.all, batch)
+            try:
+                async with asyncio.timeout(batch.timeout_s):
+                    failure = await self._run_steps(source, steps, batch)
+            except TimeoutError:
+                failure = NodeTimeoutError(f"The steps took more than {batch.timeout_s:g} s.")
+            finally:
+                components.batches = {}
+            if failure is not None:
+                components.shared_state.cancel(batch.msg["_msgid"])
+                async with self._deployer.lock:
+                    await self._restart(steps.downstream)  # ends what still works or waits
+            return failure
+
+    async def _restart(self, ids: Collection[str]) -> None:
+        """Restart steps without their state, their messages and their questions to users."""
+        components, plan = self._components, self._components.plan
+        for question in components.shared_state.open_questions():
+            if question.node in ids:
+                components.shared_state.cancel(str(question.msg.get("_msgid")))
+        restarting = [id for id, node in plan.nodes.items() if id in ids and node.config]
+        change = Change(plan, frozenset(restarting), restarting, listeners=False, redelivers=False)
+        await deploy(components, change, self._starter, self._scheduler)
+
+    async def _run_steps(
+        self, source: str, steps: BatchSteps, batch: Batch
+    ) -> BaseException | None:
+        components, plan = self._components, self._components.plan
+        if skipped := self._skipped_step(source, steps):
+            return FlowError(f'The step "{skipped}" is not running. Fix its problem first.')
+        errors: list[BaseException] = []
+        has_progressed = asyncio.Event()
+
+        def note_error(
+            _: str, node: str, error: str | BaseException, msg: Message | None, is_caught: bool
+        ) -> None:
+            if node in steps.all and not is_caught:
+                errors.append(FlowError(error) if isinstance(error, str) else error)
+
+        sent_before = {components.nodes[id]: components.nodes[id].sent for id in steps.all}
+        components.reports.on_error.append(note_error)
+        components.activity.watchers[has_progressed.set] = None
+        try:
+            for id in steps.first:
+                self._inject(id, {"_msgid": batch.msg["_msgid"]})
+            components.nodes[source].ports[0].send(batch.msg)
+            while await self._is_busy(steps.all, has_failed=bool(errors)):
+                finished = sum(node.sent != sent for node, sent in sent_before.items())
+                batch.on_progress(finished, len(steps.all))
+                has_progressed.clear()
+                await has_progressed.wait()
+        finally:
+            components.reports.on_error.remove(note_error)
+            del components.activity.watchers[has_progressed.set]
+        if errors:
+            return errors[0]
+        if components.plan is not plan or self._deployer.lock.locked():
+            return FlowError("The flow was changed before its steps had finished.")
+        waiting = [text for id, text in diagnosis.waiting(components).items() if id in steps.all]
+        return FlowError(waiting[0]) if waiting else None
+
+    def _skipped_step(self, source: str, steps: BatchSteps) -> str:
+        """Return the ID of a step that is invalid or could not start, or an empty string."""
+        senders, members = self._components.plan.senders, {source, *steps.all}
+        for id in diagnosis.left_out(self._components):
+            follows = not members.isdisjoint(senders.get(id, ()))
+            if id in members or follows or any(id in senders.get(step, ()) for step in members):
+                return id
+        return ""
+
+    async def _is_busy(self, ids: frozenset[str], *, has_failed: bool) -> bool:
+        components, hosts = self._components, self._starter.hosts
+        if not ids.isdisjoint(hosts.islands.hosted):
+            while not await hosts.is_host_idle():
+                pass  # the call pauses
+        if has_failed:  # other branches may finish, but nothing waits for the failed one
+            nodes = (components.nodes.get(id) for id in ids)
+            return bool(components.queue.pending) or any(map(components.activity.has_task, nodes))
+        is_asking = any(each.node in ids for each in components.shared_state.open_questions())
+        return is_asking or is_working(components, ids)

@@ -1,0 +1,72 @@
+"""Runs a form's submissions through its flow, and lets the steps find the current one."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
+from vgd_kernel.features.tables.nodes._handover import convert_payload
+from vgd_kernel.features.tables.nodes._table import MissingColumnError
+from vgd_kernel.model import Context, Message
+from vgd_kernel.model.errors import NodeTimeoutError, VgdError
+from vgd_kernel.toolkit.runtime.platform_context import Batch, platform
+from vgd_kernel.toolkit.security.redaction import redact
+
+if TYPE_CHECKING:
+    from vgd_kernel.features.tables.nodes.form import FormSource
+    from vgd_kernel.features.tables.pages.submission import Submission
+
+
+def submission_of(ctx: Context) -> Submission | None:
+    """Return the submission that a node is a step of now, if any."""
+    batch = platform(ctx).batch
+    return None if batch is None else cast("Submission", batch.subject)
+
+
+async def run_submission(node: FormSource, ctx: Context, submission: Submission) -> None:
+    """Send a submission's message, and wait for its steps.
+
+    Raises:
+        SubmissionError: A step has failed.
+    """
+    from vgd_kernel.features.tables.pages.form_page import SubmissionError
+
+    def show_progress(finished: int, total: int) -> None:
+        submission.show_progress("Working…", finished / max(total, 1))
+
+    msg = await _message_of(node, submission)
+    reference = msg["_msgid"] = ctx.new_id()
+    failure = await platform(ctx).run_batch(Batch(msg, submission, node.timeout_s, show_progress))
+    if failure is not None:
+        ctx.log(f"Submission {reference} failed: {failure}", level="warn")
+        text = _for_visitor(failure, has_upload=bool(submission.file_names))
+        raise SubmissionError(f"{text} Reference: {reference}")
+
+
+async def _message_of(node: FormSource, submission: Submission) -> Message:
+    values = dict(submission.values)
+    uploads = [field.name for field in node.fields if field.is_upload]
+    for name in uploads:
+        carrier = {"payload": values[name]}
+        await convert_payload(carrier, keeps_arrow=False)
+        values[name] = carrier["payload"]
+    extras = {
+        "params": {name: value for name, value in values.items() if name not in uploads},
+        "uploads": dict(submission.file_names),
+        "warnings": list(submission.warnings),
+    }
+    return {
+        "payload": values[uploads[0]] if len(uploads) == 1 else values,
+        "download_folder": str(submission.folder),
+        **{key: value for key, value in extras.items() if value},
+    }
+
+
+def _for_visitor(failure: BaseException, *, has_upload: bool) -> str:
+    """Return what a visitor may know of an error. Most errors can quote code, SQL or paths."""
+    if isinstance(failure, NodeTimeoutError):
+        return "The submission took too long, and was stopped."
+    if has_upload and isinstance(failure, VgdError):
+        is_about_table = isinstance(failure, MissingColumnError) or failure.bad_rows is not None
+        if is_about_table:
+            return f"{redact(failure.seen)}. Check your file."
+    return "The submission could not be processed. Ask the owner of this page."
