@@ -503,10 +503,8 @@ __all__ = (
 )
 
 
-def error_type(error: str | BaseException) -> str:
+def error_type(error: BaseException) -> str:
     """Return the name of an error's type, which reveals neither code nor data."""
-    if isinstance(error, str):
-        return "Error"
     if isinstance(error, ThrownError):
         return error.kind
     if isinstance(error, VgdError) and error.original_type:

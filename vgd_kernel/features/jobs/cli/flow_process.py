@@ -60,6 +60,7 @@ _STEP_WARNINGS = 3
 """The number of warnings of a table step that a run's status shows."""
 
 _FAILURE_TYPES = {
+    "error": "Error",
     "skipped": "Invalid node",
     "not-started": "Node did not start",
     "waiting": "Missing input",
@@ -149,8 +150,7 @@ def execute(task: Mapping[str, Any], reports: ParentChannel) -> dict[str, Any]:
         raise TargetError(
             f"{file.name}: {verdict.reason}",
             step=watcher.names.get(first.node, first.name),
-            original_type=_FAILURE_TYPES.get(first.kind)
-            or watcher.error_types.get(first.node, "Error"),
+            original_type=watcher.error_types.get(first.node) or _FAILURE_TYPES[first.kind],
         )
     return read_results(folder) | unmasked
 
@@ -210,7 +210,7 @@ class _Watcher:
     ) -> None:
         """Record the type of each node's first uncaught error, which the verdict reports."""
         if not is_caught:
-            self.error_types.setdefault(author, error_type(error))
+            self.error_types.setdefault(author, "" if isinstance(error, str) else error_type(error))
 
     def record_last_values(self) -> None:
         """Record the debug values and the warnings that were held back."""
