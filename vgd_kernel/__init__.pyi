@@ -7,7 +7,7 @@ features declare, are loaded when they are first used.
 
 from typing import Any
 
-from vgd_kernel.features.ai.rows.cache import clear_answer_cache as clear_answer_cache
+from vgd_kernel.features.ai.rows.account_cache import clear_answer_cache as clear_answer_cache
 from vgd_kernel.features.deployments.notebook.deployment import Deployment as Deployment
 from vgd_kernel.features.deployments.notebook.deployment import deployments as deployments
 from vgd_kernel.features.documents.notebook import VectorStore as VectorStore

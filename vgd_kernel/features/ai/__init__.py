@@ -42,6 +42,6 @@ FEATURE = Feature(
         "rows.step",
         "step_totals",
     ),
-    public=("rows.cache:clear_answer_cache",),
+    public=("rows.account_cache:clear_answer_cache",),
     questions=("graph.",),
 )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from vgd_kernel.features.ai.chat_models import ChatModels
 from vgd_kernel.features.ai.graph_model import Graphs, GraphSettings
+from vgd_kernel.features.ai.rows.account_cache import cache_file
 from vgd_kernel.features.ai.rows.cache import CacheFile
 from vgd_kernel.model.context import Context
 from vgd_kernel.model.node import Receive
@@ -34,7 +35,7 @@ def services(settings: Settings) -> dict[type, object]:
     return {
         Graphs: LangGraphs(),
         ChatModels: LazyProxy(_chat_models),
-        CacheFile: CacheFile.of(settings),
+        CacheFile: cache_file(settings),
     }
 
 

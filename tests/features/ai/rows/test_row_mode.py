@@ -142,6 +142,12 @@ def test_a_step_stops_as_soon_as_it_cannot_succeed(server, status, code, request
     assert len(server.requests) == requests
 
 
+def test_a_server_that_rejects_every_row_alike_fails_the_step(server):
+    server.otherwise = Refuse(400, "tset is not a valid model ID")
+    assert "not a valid model ID" in ask(server, texts(50), max_failed=1)["error"]["message"]
+    assert len(server.requests) == 10
+
+
 def test_an_unreachable_server_fails_the_step(server):
     server.url = f"http://127.0.0.1:{closed_port()}/v1"
     assert (

@@ -7,7 +7,7 @@ from typing import Any, ClassVar, Self
 from vgd_kernel.features.ai.nodes._model_nodes import COLOR, is_whole
 from vgd_kernel.features.ai.nodes._turns import as_text, is_untrusted
 from vgd_kernel.features.ai.rows.columns import column_names, is_table, table_of
-from vgd_kernel.features.ai.rows.node import ROW_PROMPT
+from vgd_kernel.features.ai.rows.model import ROW_PROMPT
 from vgd_kernel.features.ai.rows.prompts import context_values, required_names
 from vgd_kernel.model import UNDEFINED, Context, Message, Node, NodeSpec, Receive, code_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained

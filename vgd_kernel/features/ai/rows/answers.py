@@ -17,6 +17,9 @@ from vgd_kernel.model import Context
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.system.tasks import cancel_and_wait
 
+MAX_EQUAL_REJECTIONS = 10
+"""Some servers answer a wrong model name or option with status 400, as they do a bad row."""
+
 _NO_INPUT = Answer(error="The input is empty.")
 
 
@@ -155,7 +158,7 @@ class TableAnswers:
         try:
             answers = dict(zip(prompts, await self._model.ask(prompts), strict=True))
         except ModelError as error:
-            if error.code in UNUSABLE:
+            if error.code in UNUSABLE or self._rejects_every_row(error):
                 raise
             if len(prompts) > 1:  # find out which of them is the cause
                 for prompt in prompts:
@@ -170,3 +173,9 @@ class TableAnswers:
                 self.failed_rows += self._row_counts[prompt]
         # before the next request, so that a kill loses only the requests in progress
         await self._stored.put(answers)
+
+    def _rejects_every_row(self, error: ModelError) -> bool:
+        """Return whether all rows so far were rejected with the same unexplained error."""
+        if not error.status or len(self.by_prompt) + 1 < MAX_EQUAL_REJECTIONS:
+            return False
+        return all(answer.error == str(error) for answer in self.by_prompt.values())

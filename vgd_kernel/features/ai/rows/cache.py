@@ -10,13 +10,10 @@ import sqlite3
 import threading
 import time
 from collections.abc import Iterable, Mapping
-from contextlib import closing
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Self
+from typing import Any
 
-from vgd_kernel.features.ai.settings import AnswerSettings
-from vgd_kernel.settings import Settings, read_settings, secrets_folder
 from vgd_kernel.system import sqlite
 
 _SETUP = """
@@ -44,11 +41,6 @@ class CacheFile:
 
     path: Path
     limit_bytes: int
-
-    @classmethod
-    def of(cls, settings: Settings) -> Self:
-        path = secrets_folder(settings).parent / "answer-cache" / "answers.sqlite"
-        return cls(path, settings[AnswerSettings].answer_cache_mb * 1_000_000)
 
 
 class DiskCache:
@@ -103,12 +95,3 @@ class DiskCache:
             self._connection = sqlite.connect(self._file.path, _SETUP)
             sqlite.enable_wal(self._connection)
         return self._connection
-
-
-def clear_answer_cache() -> int:
-    """Delete the cached answers of all model nodes that work row by row, and return their number.
-
-    The next run of such a node asks its model about every row again.
-    """
-    with closing(DiskCache(CacheFile.of(read_settings(Path.cwd())))) as cache:
-        return cache.clear()

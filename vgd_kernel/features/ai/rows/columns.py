@@ -5,8 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from vgd_kernel.features.ai.rows.model import Answer
-from vgd_kernel.features.ai.rows.node import RowNode
+from vgd_kernel.features.ai.rows.model import Answer, RowSettings
 from vgd_kernel.model.errors import FlowError
 
 if TYPE_CHECKING:
@@ -67,7 +66,7 @@ def records_of(table: Table, names: Sequence[str]) -> Iterator[dict[str, Any]]:
         yield dict(zip(names, values, strict=True))
 
 
-def check_new_columns(node: RowNode, table: Table) -> None:
+def check_new_columns(node: RowSettings, table: Table) -> None:
     """Raise `FlowError` if the node would overwrite a column."""
     existing, answers = column_names(table), node.answer_columns()
     field = "prefix" if hasattr(node, "prefix") else "answer_column"
@@ -78,7 +77,7 @@ def check_new_columns(node: RowNode, table: Table) -> None:
         raise FlowError(f'There is already a column "{name}". Set another error_column.')
 
 
-def with_answers(node: RowNode, table: Table, answers: Sequence[Answer]) -> Table:
+def with_answers(node: RowSettings, table: Table, answers: Sequence[Answer]) -> Table:
     """Return a copy of the table with the answer columns and the error column."""
     schemas = node.answer_columns()
     columns = {

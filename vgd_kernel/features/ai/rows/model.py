@@ -1,10 +1,27 @@
-"""The interface between row mode and the model that answers."""
+"""The interfaces of row mode: a node's settings, and the model that answers."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NamedTuple, Protocol
 
 from vgd_kernel.features.ai.chat_models import Usage
+
+ROW_PROMPT = "row_prompt"
+"""The message property in which a *prompt* node passes on templates that name columns."""
+
+
+class RowSettings(Protocol):
+    """The input and the new columns of a `vgd_kernel.features.ai.rows.node.RowNode`."""
+
+    @property
+    def column(self) -> str: ...
+
+    @property
+    def prompt(self) -> str: ...
+
+    def answer_columns(self) -> Mapping[str, Mapping[str, Any]]: ...
+
+    def error_column_name(self) -> str: ...
 
 
 class RowPrompt(NamedTuple):

@@ -3,21 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from typing import TYPE_CHECKING, Any, Self
+from typing import Any, Self
 
 from pydantic import Field
 
-from vgd_kernel.model import Node, code_field, text_field
+from vgd_kernel.features.ai.rows.columns import check_new_columns, table_of, with_answers
+from vgd_kernel.features.ai.rows.model import ROW_PROMPT, Answer
+from vgd_kernel.features.ai.rows.prompts import RowPrompts
+from vgd_kernel.features.tables.preview import Arrival, Preview
+from vgd_kernel.model import UNDEFINED, Node, code_field, text_field
 from vgd_kernel.model.errors import ExpressionError, FlowError, explained
 from vgd_kernel.model.fields import checked
 from vgd_kernel.model.form import Form, hint
 from vgd_kernel.toolkit.js.mustache import tokenize
-
-if TYPE_CHECKING:
-    from vgd_kernel.features.tables.preview import Arrival, Preview
-
-ROW_PROMPT = "row_prompt"
-"""The message property in which a *prompt* node passes on templates that name columns."""
 
 PER_ROW = {"per_row": [True]}
 PER_MESSAGE = {"per_row": [False]}
@@ -93,8 +91,17 @@ class RowNode(Node):
 
     def preview(self, arrivals: Sequence[Arrival]) -> Preview:
         """Return the input with empty answer columns. A preview never asks the model."""
-        from vgd_kernel.features.ai.rows.step import preview_of
+        from vgd_kernel.features.tables.nodes._frames import to_frame
 
         if not self.per_row or not arrivals:
             raise FlowError("Only a node that works on the rows of a table has a preview.")
-        return preview_of(self, arrivals[0].msg)
+        msg = arrivals[0].msg
+        table = to_frame(table_of(msg))
+        check_new_columns(self, table)
+        list(RowPrompts(self, msg, table.head(), _any_context_value))  # to report a wrong name
+        return Preview(table=to_frame(with_answers(self, table, [Answer()] * len(table))))
+
+
+def _any_context_value(name: str) -> Any:
+    """Accept every context variable, because only a run has them."""
+    return "" if name.startswith(("flow.", "global.")) else UNDEFINED

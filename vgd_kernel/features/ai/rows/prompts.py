@@ -7,8 +7,7 @@ from typing import Any
 
 from vgd_kernel.features.ai.nodes._turns import as_text
 from vgd_kernel.features.ai.rows.columns import Table, column_names, records_of
-from vgd_kernel.features.ai.rows.model import RowPrompt
-from vgd_kernel.features.ai.rows.node import ROW_PROMPT, RowNode
+from vgd_kernel.features.ai.rows.model import ROW_PROMPT, RowPrompt, RowSettings
 from vgd_kernel.model import UNDEFINED, Context
 from vgd_kernel.model.errors import FlowError
 from vgd_kernel.toolkit.js.mustache import LookUp, compile_template, tokenize
@@ -44,7 +43,7 @@ class RowPrompts:
     """The prompts of a node for the rows of one message."""
 
     def __init__(
-        self, node: RowNode, msg: Mapping[str, Any], table: Table, look_up: LookUp
+        self, node: RowSettings, msg: Mapping[str, Any], table: Table, look_up: LookUp
     ) -> None:
         """Check the node's input against the table, and read the context values that it names.
 

@@ -19,12 +19,11 @@ from vgd_kernel.features.ai.rows.columns import (
     table_of,
     with_answers,
 )
-from vgd_kernel.features.ai.rows.model import Answer, RowModel
-from vgd_kernel.features.ai.rows.node import ROW_PROMPT, RowNode
+from vgd_kernel.features.ai.rows.model import ROW_PROMPT, RowModel
+from vgd_kernel.features.ai.rows.node import RowNode
 from vgd_kernel.features.ai.rows.prompts import RowPrompts, context_values
 from vgd_kernel.features.ai.step_totals import add_earlier_steps
-from vgd_kernel.features.tables.preview import Preview
-from vgd_kernel.model import UNDEFINED, Context, Message
+from vgd_kernel.model import Context, Message
 from vgd_kernel.model.errors import VgdError
 from vgd_kernel.toolkit.runtime.step_progress import StepProgress
 
@@ -194,16 +193,3 @@ def _facts(answers: TableAnswers) -> list[str]:
 
 def _amount(cost: float) -> str:
     return f"{cost:,.2f}" if cost >= 0.1 else f"{cost:.6f}".rstrip("0").rstrip(".")
-
-
-def preview_of(node: RowNode, msg: Mapping[str, Any]) -> Preview:
-    """Check a node against its input, and return that with empty answer columns."""
-    from vgd_kernel.features.tables.nodes._frames import to_frame
-
-    def look_up(name: str) -> Any:
-        return "" if name.startswith(("flow.", "global.")) else UNDEFINED
-
-    table = to_frame(table_of(msg))
-    check_new_columns(node, table)
-    list(RowPrompts(node, msg, table.head(), look_up))
-    return Preview(table=to_frame(with_answers(node, table, [Answer()] * len(table))))
