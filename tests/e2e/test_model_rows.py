@@ -56,7 +56,7 @@ def test_a_classify_node_after_a_table_is_tried_canceled_and_resumed(lab, page, 
 
     server.script(server.otherwise, Silence(), server.otherwise, Silence())
     editor.get_by_test_id("tool-run").click()
-    expect(editor).to_contain_text("6 of 9 rows · 5 cached")
+    expect(editor).to_contain_text("6 of 9 rows · cost")
     picture(page, "rows-progress")
     editor.get_by_test_id("tool-stop").click()
 
@@ -68,5 +68,5 @@ def test_a_classify_node_after_a_table_is_tried_canceled_and_resumed(lab, page, 
     wait_for_cell(page, 1)
 
     editor.get_by_test_id("tool-run").click()
-    expect(editor).to_contain_text("9 of 9 rows · 7 cached")
+    expect(editor).to_contain_text("9 of 9 rows · cost")
     assert len(server.requests) == 11

@@ -210,9 +210,9 @@ def test_progress_is_shown_and_a_canceled_run_keeps_its_answers(server):
     with flow.run() as run:
         run.send("node", texts(3))
         wait_until(lambda: len(server.requests) == 2, "the second request")
-        wait_until(lambda: "1 of 3 rows · 3 tokens · cost 2.00" in flow.statuses(), "progress")
+        wait_until(lambda: "1 of 3 rows · cost 2.00 · 3 tokens" in flow.statuses(), "progress")
         run._show_progress(lambda done, **facts: shown.append((done, facts)))
-    assert shown == [(1, {"of": 3, "text": "3 tokens · cost 2.00", "unit": "rows"})]
+    assert shown == [(1, {"of": 3, "text": "cost 2.00 · 3 tokens", "unit": "rows"})]
     assert ask(server, texts(3))["payload"]["answer"].tolist() == ["a", "row 1", "row 2"]
 
 

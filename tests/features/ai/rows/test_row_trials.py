@@ -28,7 +28,7 @@ def request(flow, question, id):
 def test_a_trial_asks_five_rows_and_estimates_what_the_run_then_costs(flow, server, tmp_path):
     trial = request(flow, "table.try", "ask")
     assert [row[1] for row in trial["result"]["head"]] == [f"row {n}" for n in range(10, 15)]
-    assert trial["estimate"] == "A run asks about 15 of 20 rows. Estimate: 60 tokens, cost 90.00."
+    assert trial["estimate"] == "Still to ask: 15 of 20 rows. Estimate: 60 tokens, cost 90.00."
     assert len(server.requests) == 5
     assert not (tmp_path / "out.csv").exists()
     assert flow.output("ask", message=True)["usage"]["cost"] == 90

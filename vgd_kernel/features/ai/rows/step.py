@@ -158,7 +158,7 @@ class RowStep(StepProgress):
             pending -= known.keys()
         if not pending:
             return "All answers are cached, so a run costs nothing."
-        text = f"A run asks about {len(pending):,} of {len(answers.prompts):,} rows"
+        text = f"Still to ask: {len(pending):,} of {len(answers.prompts):,} rows"
         sample = sum(known.values(), Usage())
         if not sample.input_tokens:  # embedding models report none
             return f"{text}."
@@ -181,13 +181,13 @@ def _status(answers: TableAnswers) -> str:
 def _facts(answers: TableAnswers) -> list[str]:
     counts = {
         "failed": answers.failed_rows,
-        "empty": answers.empty_rows,
-        "cached": answers.cached_rows,
         "tokens": answers.spent.input_tokens + answers.spent.output_tokens,
+        "cached": answers.cached_rows,
+        "empty": answers.empty_rows,
     }
     facts = [f"{count:,} {name}" for name, count in counts.items() if count]
     if answers.spent.cost:
-        facts.append(f"cost {_amount(answers.spent.cost)}")
+        facts.insert(0, f"cost {_amount(answers.spent.cost)}")  # the canvas cuts a long status
     return facts
 
 
