@@ -12,8 +12,10 @@ from page_site import document, node, serving, texts
 from waiting import until
 
 from vgd_kernel import Flow
+from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.tables.pages import form_page
 from vgd_kernel.features.tables.pages.fields import EntryError, FormField
+from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
 
@@ -233,6 +235,12 @@ async def test_bytes_go_to_read_table_and_a_table_is_stored_beside_other_values(
         view = await submit(site, name="a", orders=("o.csv", b"item,day\nnut,03/04/2024\n"))
         assert site.logs("warn", "error") == []
         assert texts(view["reports"][0]) == ["item day nut 2024-04-03"]
+
+
+async def test_the_steps_are_placed_with_their_form():
+    page = node("page", "report", vgd={"placement": {"labels": {"site": "hall"}}})
+    assert len(cut(document(node("in", "inject", "page"), page), Placement()).crossings) == 1
+    assert cut(document(form("page"), page), Placement()).crossings == ()
 
 
 async def test_a_skipped_step_fails_the_submission():

@@ -4,9 +4,11 @@ import asyncio
 import json
 
 import aiohttp
+import numpy as np
 import pytest
 from page_site import document, node, serving, texts
 
+from vgd_kernel.features.tables.nodes._page.tiles import tiles_of
 from vgd_kernel.features.tables.pages.access import Access, Request
 from vgd_kernel.features.tables.pages.app import Visitor
 from vgd_kernel.features.tables.pages.broadcast import Broadcast
@@ -48,6 +50,13 @@ async def test_numbers_have_units_and_times_and_data_stays_text(folder):
         site.run.send("oven", {"reset": True})
         await browser.view(lambda view: not view["rows"])
     assert list(folder.iterdir()) == []
+
+
+@pytest.mark.parametrize("value", [0, 2024, -12345, 2**60 + 1, 1234.5, 1 / 3, 1e-9, 7.0, np.nan])
+@pytest.mark.parametrize("title", ["Total", "Order id"])
+async def test_a_plain_number_is_formatted_like_a_numpy_one(value, title):
+    plain, other = (tiles_of(x, title, rows=1, decimal=",") for x in (value, np.array([value])[0]))
+    assert plain == other
 
 
 @pytest.mark.parametrize(("window", "size"), [(0, 300), (20, 20)])

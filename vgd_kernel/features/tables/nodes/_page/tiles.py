@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from html import escape, unescape
 from typing import Any
 
+import numpy as np
 import pandas as pd
 
 from vgd_kernel.features.tables.nodes._formats.script_writing import duration_text, plain
@@ -54,9 +55,8 @@ def tiles_of(
     if isinstance(value, str):
         return [Tile("text", heading + markdown(value))]
     if isinstance(value, numbers.Real):
-        return [
-            _number(title, pd.Series([value]), decimal, units, is_amount=not is_code_name(title))
-        ]
+        text = _scalar_text(value, decimal, is_amount=not is_code_name(title))
+        return [_number(title, text, units)]
     try:
         frame = plain(to_frame(value))
     except ExpressionError:
@@ -68,7 +68,10 @@ def tiles_of(
     are_numbers = all(kind_of(column) == "number" for column in columns)
     if len(frame) == 1 and are_numbers and 0 < len(columns) <= MAX_NUMBERS:
         only = title if len(columns) == 1 else ""
-        return [_number(only or str(column.name), column, decimal, units) for column in columns]
+        return [
+            _number(only or str(column.name), _texts(column, decimal)[0], units)
+            for column in columns
+        ]
     html = heading + _table(columns, decimal) + _extent(frame.shape, rows, decimal)
     return [
         Tile("table", html, is_wide=len(columns) > _NARROW_COLUMNS or min(len(frame), rows) > 25)
@@ -104,15 +107,15 @@ def _implied_title(layout: dict[str, Any]) -> str:
     return unescape(" by ".join(str(text) for text in texts if text))
 
 
-def _number(
-    title: str,
-    column: pd.Series[Any],
-    decimal: str,
-    units: Mapping[str, str],
-    *,
-    is_amount: bool = False,
-) -> Tile:
-    (text,) = _texts(column, decimal, is_amount=is_amount)
+def _scalar_text(value: Any, decimal: str, *, is_amount: bool) -> str:
+    # a live report formats several numbers a second, and a Series takes two milliseconds
+    if type(value) in (int, float) and abs(value) < 2**63:
+        pattern = _number_pattern(np.array([value], dtype=float))
+        return _number_texts([value], pattern, decimal, is_amount=is_amount)[0]
+    return _texts(pd.Series([value]), decimal, is_amount=is_amount)[0]
+
+
+def _number(title: str, text: str, units: Mapping[str, str]) -> Tile:
     html = escape(text or "–")
     if unit := units.get(title):
         html += f' <span class="unit">{escape(unit)}</span>'
@@ -150,14 +153,10 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
     """Format cells for display; a column's numbers all have the same number of decimals."""
     cells = column.astype(object).where(column.notna(), None).tolist()
     if kind_of(column) == "number":
-        pattern = _decimal_pattern(column) or _number_pattern(column.dropna().astype(float))
-        if pattern == ",.0f" and not (is_amount or _SUMMARY_NAME.search(str(column.name))):
-            pattern = ".0f"  # integers may be order numbers or postal codes
-        exact = pattern.replace(".0f", "d")  # a float would lose digits of a long integer
-        texts = [
-            "" if n is None else format(n, exact if type(n) is int else pattern) for n in cells
-        ]
-        return [_marked(text, decimal) for text in texts]
+        values = column.dropna()
+        pattern = _decimal_pattern(column) or _number_pattern(values.astype(float).to_numpy())
+        is_amount = is_amount or bool(_SUMMARY_NAME.search(str(column.name)))
+        return _number_texts(cells, pattern, decimal, is_amount=is_amount)
     if column.dtype.kind == "m":
         return ["" if cell is None else duration_text(cell) for cell in cells]
     if column.dtype.kind == "M":
@@ -174,6 +173,17 @@ def _texts(column: pd.Series[Any], decimal: str, *, is_amount: bool = False) -> 
     ]
 
 
+def _number_texts(cells: list[Any], pattern: str, decimal: str, *, is_amount: bool) -> list[str]:
+    if pattern == ",.0f" and not is_amount:
+        pattern = ".0f"  # integers may be order numbers or postal codes
+    exact = pattern.replace(".0f", "d")  # a float would lose digits of a long integer
+    texts = []
+    for cell in cells:
+        own_pattern = exact if type(cell) is int else pattern
+        texts.append("" if cell is None else _marked(format(cell, own_pattern), decimal))
+    return texts
+
+
 def _share_seconds(moments: pd.Series[Any]) -> bool:
     return bool(moments.dt.strftime("%Y%m%d%H%M%S%z").nunique() < moments.nunique())
 
@@ -186,12 +196,13 @@ def _decimal_pattern(column: pd.Series[Any]) -> str:
     return f",.{max([0, min(scale, 2), *places])}f"
 
 
-def _number_pattern(values: pd.Series[float]) -> str:
-    sizes = values[values.abs() < math.inf].abs()
+def _number_pattern(values: np.ndarray[Any, Any]) -> str:
+    sizes = np.abs(values[np.isfinite(values)])
     if (sizes % 1 == 0).all():
-        return ".0f" if sizes.between(1800, 2200).all() else ",.0f"  # years have no thousands
-    needed = next((places for places in range(1, 7) if sizes.round(places).equals(sizes)), None)
-    small = sizes[sizes > 0].median()
+        are_years = ((sizes >= 1800) & (sizes <= 2200)).all()
+        return ".0f" if are_years else ",.0f"
+    needed = next((places for places in range(1, 7) if (sizes.round(places) == sizes).all()), None)
+    small = float(np.median(sizes[sizes > 0]))
     if small < 1e-6:
         return ".3g"
     return f",.{needed or max(2, 2 - math.floor(math.log10(small)))}f"
