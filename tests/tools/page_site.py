@@ -64,6 +64,7 @@ class Browser:
 class Site:
     def __init__(self, run, server, session, events):
         self.run, self.server, self.session, self.events = run, server, session, events
+        self.sockets = contextlib.AsyncExitStack()
 
     def url(self, path="/page"):
         return f"http://127.0.0.1:{self.server.port}{path}"
@@ -73,6 +74,7 @@ class Site:
 
     async def visit(self, path="/page", *, password="", headers=None):
         socket = await self.session.ws_connect(self.url(f"{path}/socket"), headers=headers)
+        self.sockets.push_async_callback(socket.close)
         await socket.send_json({"password": password})
         return Browser(socket, await socket.receive_json(timeout=PATIENCE_S))
 
@@ -85,6 +87,8 @@ async def serving(*nodes, services=(), **options):
     run = await start(document(*nodes), installed(), options)
     try:
         async with aiohttp.ClientSession() as session:
-            yield Site(run, server, session, events)
+            site = Site(run, server, session, events)
+            async with site.sockets:
+                yield site
     finally:
         await run.stop()

@@ -122,6 +122,7 @@ def cut(entries: Iterable[Entry], outermost: Placement) -> Cut:
         }
         partitions.append(Partition(name, _resolved(placement, near, name), [*own, *hidden]))
     _check_waiting(document, wires.crossings)
+    _check_forms(document, wires.crossings)
     return Cut(tuple(partitions), tuple(_with_loops(wires.crossings)))
 
 
@@ -142,6 +143,31 @@ def _check_waiting(document: FlowDocument, crossings: Sequence[Crossing]) -> Non
             cause = "This step cannot wait for branches that run on another worker"
             action = "Give it the same placement as the branches before it, or use a join node."
             problems.append(refused_setting(entry, "wait", cause, action))
+    if problems:
+        raise NodeConfigError(tuple(problems))
+
+
+def _check_forms(document: FlowDocument, crossings: Sequence[Crossing]) -> None:
+    """Reject a wire from another worker to the steps of a form, other than a live report.
+
+    The steps restart for each submission, which would lose that worker's messages.
+
+    Raises:
+        NodeConfigError: Names each such step.
+    """
+    forms = [e["id"] for e in document if not e.get("d") and has_role(e, "starts batches")]
+    steps = set[str]().union(*(nodes_of(document, id, "from") for id in forms))
+    targets = {target for crossing in crossings for target in crossing.targets}
+    problems = []
+    for id in sorted(steps):
+        entry = document.entry(id)
+        is_live_report = has_type(entry, "report") and entry.get("url")
+        if not is_live_report and targets & nodes_of(document, id, "to"):
+            seen = "This step follows a form, and also gets messages from another worker"
+            action = "Give that branch the form's placement, or give it steps of its own."
+            problems.append(
+                Problem("error", id, entry["type"], "", seen, "", action, code="placement")
+            )
     if problems:
         raise NodeConfigError(tuple(problems))
 

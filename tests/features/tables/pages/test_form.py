@@ -15,6 +15,7 @@ from vgd_kernel import Flow
 from vgd_kernel.features.deployments.partitions import cut
 from vgd_kernel.features.tables.pages import form_page
 from vgd_kernel.features.tables.pages.fields import EntryError, FormField
+from vgd_kernel.model.errors import NodeConfigError
 from vgd_kernel.toolkit.distribution.placement import Placement
 
 pytestmark = pytest.mark.asyncio
@@ -241,6 +242,14 @@ async def test_the_steps_are_placed_with_their_form():
     page = node("page", "report", vgd={"placement": {"labels": {"site": "hall"}}})
     assert len(cut(document(node("in", "inject", "page"), page), Placement()).crossings) == 1
     assert cut(document(form("page"), page), Placement()).crossings == ()
+
+
+async def test_another_worker_may_feed_a_live_report_but_no_step_of_a_form():
+    sensor = node("in", "inject", "page", vgd={"placement": {"labels": {"site": "hall"}}})
+    live = node("page", "report", url="/live")
+    assert len(cut(document(form("page"), sensor, live), Placement()).crossings) == 1
+    with pytest.raises(NodeConfigError, match="from another worker"):
+        cut(document(form("page"), sensor, node("page", "report")), Placement())
 
 
 async def test_a_skipped_step_fails_the_submission():

@@ -52,7 +52,9 @@ class PageNode(NodeWithCredentials):
         """Raise a `FlowError` if the settings leave any doubt about who may open the page."""
         password = self._credentials["password"]
         if (password or self.public) and not self.url:
-            raise FlowError("A password and Public apply only to a page. Set its URL.")
+            raise FlowError(
+                "A password and Public apply only to a page. Set its URL, or remove them."
+            )
         if password and self.public:
             raise FlowError("A public page cannot have a password. Remove one of the two.")
         for name, value in (("password", password), ("URL", self.url)):
