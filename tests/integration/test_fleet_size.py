@@ -59,8 +59,8 @@ def reporting(revision, ledger):
 def test_a_revision_reaches_200_devices_in_waves_within_a_minute(tmp_path):
     def server():
         """Return the process that has the deployments; ``vgd serve`` itself runs a flows file."""
-        children = psutil.Process(site.server.process.pid).children()
-        return next(each for each in children if "vgd_server.headless" in each.cmdline())
+        (child,) = psutil.Process(site.server.process.pid).children()
+        return child
 
     def record(name, value):
         results[name] = value

@@ -5,6 +5,7 @@ import io
 import json
 from urllib.parse import urlsplit
 
+import psutil
 import pytest
 from patience import PATIENCE_S
 from servers import TOKEN, Served, always_up
@@ -14,6 +15,7 @@ from vgd_kernel.cli.main import main
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.client import Client
 from vgd_kernel.services.headless import HeadlessConfig, HeadlessServer
+from vgd_kernel.services.server_discovery import is_announced
 
 pytestmark = pytest.mark.integration
 
@@ -121,8 +123,19 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
             client.stop("plant")
             served.end()
             assert "POST" not in str(served.lines), "who asked was told"
+            assert "did not start" not in str(served.lines), "a restart would hide that"
             assert [found["name"] for found in client.deployments()] == ["plant"]
         lab.close()
+
+
+def test_the_process_for_jobs_and_deployments_is_restarted_after_it_exits(folder):
+    with always_up(folder) as served, Client(served.api, TOKEN) as client:
+        assert client.deployments() == []
+        (child,) = psutil.Process(served.process.pid).children()
+        child.terminate()
+        served.next_line("exited with code 0")
+        served.next_line("Jobs and deployments: ")
+        assert is_announced(folder.resolve())
 
 
 def test_a_server_with_users_warns_that_its_admin_api_has_no_login(tmp_path):

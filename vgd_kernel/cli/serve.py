@@ -27,6 +27,7 @@ from vgd_kernel.model.errors import PlatformError
 from vgd_kernel.system.host import CAN_REPLACE_PROCESS
 from vgd_kernel.system.signals import on_stop_request
 from vgd_kernel.system.tasks import cancel_and_wait
+from vgd_kernel.toolkit.python.garbage import without_collector
 
 if TYPE_CHECKING:
     from vgd_kernel.services.headless import PrestartedServer
@@ -84,24 +85,38 @@ def run(arguments: argparse.Namespace) -> int:
     from vgd_kernel.services.server_discovery import announced
 
     print_no_secrets()
-    waiting = _spawn_early(arguments)
-    try:
-        with announced(Path(arguments.folder or "").resolve()) if waiting else nullcontext():
+    folder = Path(arguments.folder or "").resolve()
+    if arguments.file or not folder.is_dir() or not _has_jupyter_server():
+        asyncio.run(_serve(arguments, []))
+        return 0
+    with announced(folder):
+        waiting = [_prestart(arguments, folder)]
+        try:
             asyncio.run(_serve(arguments, waiting))
-    finally:
-        for process in waiting:
-            process.dismiss()
+        finally:
+            for process in waiting:
+                process.dismiss()
     return 0
 
 
-def _spawn_early(arguments: argparse.Namespace) -> list[PrestartedServer]:
-    """Spawn the process for jobs and deployments early, so that its imports overlap ours."""
-    folder = Path(arguments.folder or "")
-    if arguments.file or not folder.is_dir() or not _has_jupyter_server():
-        return []
-    from vgd_kernel.services.headless import spawn
+def _prestart(arguments: argparse.Namespace, folder: Path) -> PrestartedServer:
+    """Start the process for jobs and deployments early, so that its imports overlap ours.
 
-    return [spawn(str(folder.resolve()), _child_environment(arguments))]
+    Both processes need the engine and the settings. A fork loads them once, which saves a fifth of
+    the CPU time of starting, and their memory.
+    """
+    from vgd_kernel.services.headless import fork, spawn
+    from vgd_kernel.system.forking import is_fork_safe
+
+    environment = _child_environment(arguments)
+    if environment is not None or not arguments.own_process or not is_fork_safe():
+        return spawn(str(folder), environment)
+    with without_collector():
+        import vgd_kernel.app  # noqa: F401 - for both processes
+        from vgd_kernel.settings import Settings
+
+        Settings()  # builds the validators
+        return fork(str(folder))
 
 
 def _has_jupyter_server() -> bool:

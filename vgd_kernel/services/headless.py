@@ -23,6 +23,7 @@ from typing import IO, Any, NamedTuple
 from vgd_kernel.model.errors import ServerError
 from vgd_kernel.services.server_discovery import ServerPlace
 from vgd_kernel.services.telemetry.logs import about
+from vgd_kernel.system.forking import ForkedProcess, fork_module
 from vgd_kernel.system.process import BROKEN_PIPE, PIPE, describe_exit, last_lines, wait_or_kill
 from vgd_kernel.system.process import spawn as spawn_process
 from vgd_kernel.system.retry import backoff_s
@@ -36,6 +37,8 @@ STOP_LIMIT_S = 15.0
 
 MAX_BACKOFF_S = 30.0
 """Maximum delay between restarts of a server that keeps exiting."""
+
+_MODULE = "vgd_server.headless"
 
 logger = logging.getLogger(__name__)
 
@@ -61,7 +64,7 @@ class HeadlessConfig:
 class PrestartedServer(NamedTuple):
     """A prestarted server process that has done its imports and awaits its configuration."""
 
-    process: subprocess.Popen[bytes]
+    process: subprocess.Popen[bytes] | ForkedProcess
     log: IO[bytes]
 
     def dismiss(self) -> None:
@@ -76,9 +79,9 @@ def spawn(
     account: Mapping[str, Any] | None = None,
 ) -> PrestartedServer:
     """Start the process of a server; the arguments are those of `HeadlessServer`."""
-    log = tempfile.NamedTemporaryFile(prefix="vgd-server-", suffix=".log")  # noqa: SIM115 - lives as long as the process
+    log = _open_log()
     process = spawn_process(
-        [sys.executable, "-P", "-m", "vgd_server.headless"],
+        [sys.executable, "-P", "-m", _MODULE],
         stdin=PIPE,
         stdout=PIPE,
         stderr=log,
@@ -87,6 +90,16 @@ def spawn(
         **(account or {}),
     )
     return PrestartedServer(process, log)
+
+
+def fork(root: str) -> PrestartedServer:
+    """Like `spawn`, but share this process's imports; see `vgd_kernel.system.forking`."""
+    log = _open_log()
+    return PrestartedServer(fork_module(_MODULE, cwd=root, stderr=log), log)
+
+
+def _open_log() -> IO[bytes]:
+    return tempfile.NamedTemporaryFile(prefix="vgd-server-", suffix=".log")
 
 
 class HeadlessServer:
@@ -134,7 +147,7 @@ class HeadlessServer:
             self.close()
             if time.monotonic() - started_s >= START_LIMIT_S:
                 reason = f"it took more than {START_LIMIT_S:g} s{reason and f' ({reason})'}"
-            reason = reason or f"it {describe_exit(self._process.returncode)}"
+            reason = reason or f"it {describe_exit(self._process.wait())}"
             raise ServerError(
                 f"The server for jobs and deployments did not start on {order.host}: "
                 f"{reason.removesuffix('.')}. Run `vgd doctor` to check this installation."

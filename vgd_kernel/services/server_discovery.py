@@ -119,15 +119,17 @@ def announced(folder: Path) -> Iterator[None]:
     """Let clients know that this process starts a server for a folder, and restarts it."""
     from jupyter_core.paths import jupyter_runtime_dir
 
-    file = Path(jupyter_runtime_dir(), f"vgdserve-{os.getpid()}.json")
+    pid = os.getpid()
+    file = Path(jupyter_runtime_dir(), f"vgdserve-{pid}.json")
     with contextlib.suppress(OSError):  # the server reports that it cannot write there
         file.parent.mkdir(mode=0o700, parents=True, exist_ok=True)
-        write_private(file, json.dumps({"pid": os.getpid(), "root_dir": str(folder)}).encode())
+        write_private(file, json.dumps({"pid": pid, "root_dir": str(folder)}).encode())
     try:
         yield
     finally:
-        with contextlib.suppress(OSError):
-            file.unlink()
+        if os.getpid() == pid:  # a forked child also leaves through this block
+            with contextlib.suppress(OSError):
+                file.unlink()
 
 
 def is_announced(folder: Path) -> bool:

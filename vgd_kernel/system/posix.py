@@ -1,7 +1,7 @@
 """POSIX-only parts of the standard library, for code that never runs on Windows.
 
-That is the sandbox, and what only root does. Such modules must still import on Windows, so use
-``posix.NAME`` inside functions. All other code needs an implementation for every system, which
+That is the sandbox, forking, and what only root does. Such modules must still import on Windows, so
+use ``posix.NAME`` inside functions. All other code needs an implementation for every system, which
 ``mypy --platform win32`` enforces.
 """
 
@@ -25,6 +25,7 @@ if TYPE_CHECKING and sys.platform != "win32":
         getuid,
         lchown,
         register_at_fork,
+        setsid,
         sysconf,
     )
     from pwd import getpwnam, getpwuid
@@ -86,6 +87,7 @@ __all__ = (
     "register_at_fork",
     "send_fds",
     "setrlimit",
+    "setsid",
     "sysconf",
 )
 

@@ -33,6 +33,8 @@ if TYPE_CHECKING:
 
     import psutil  # type: ignore[import-untyped]  # it has no types
 
+    from vgd_kernel.system.forking import ForkedProcess
+
 Command = str | Sequence[str | os.PathLike[str]]
 
 BROKEN_PIPE: type[OSError] = OSError if sys.platform == "win32" else BrokenPipeError
@@ -208,7 +210,7 @@ async def start(command: Command, *, limit: int = _CHUNK_BYTES, **options: Any) 
     return process
 
 
-def wait_or_kill(child: subprocess.Popen[Any], grace_s: float) -> None:
+def wait_or_kill(child: subprocess.Popen[Any] | ForkedProcess, grace_s: float) -> None:
     """Wait for a process that was asked to exit, and kill it after the grace period."""
     with suppress(TimeoutExpired):
         child.wait(grace_s)
