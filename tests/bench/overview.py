@@ -14,7 +14,7 @@ from facts import origin
 PARTS = (
     *("burst", "lap", "functions", "contexts", "fanout", "splitjoin", "http", "mqtt", "tabs"),
     *("start", "mesh-cores", "tpch", "tables", "cost-script", "cost-start", "sql"),
-    *("vectors-store", "vectors-peers"),
+    *("cost-project", "vectors-store", "vectors-peers"),
 )
 """The parts that the comparisons come from."""
 
@@ -57,6 +57,8 @@ PAIRS = (
             ("a script on 1,000 rows", "pandas"),
             ("a script on 2,000,000 rows", "pandas"),
             ("vgd serve, to its first answer", "Node-RED"),
+            ("a Node-RED project, start and 200 messages", "Node-RED"),
+            ("that project's memory", "Node-RED"),
         )
     ),
     ("100,000 rows from SQLite", "apsw", "sql", "SQLite: 100,000 rows, ", "node", "library"),

@@ -60,11 +60,10 @@ class Server:
 
 
 @contextlib.contextmanager
-def _started(command: Sequence[str | Path], url: str) -> Iterator[Server]:
+def _started(command: Sequence[str | Path], url: str, **settings: str) -> Iterator[Server]:
     with tempfile.TemporaryDirectory(prefix="vgd-bench-") as name:
         folder = Path(name)
-        variables = environment(folder) | {"JUPYTER_TOKEN": TOKEN, "VGD_ADMIN_TOKEN": TOKEN}
-        variables["VGD_HTTP_PORT"] = str(free_port())
+        variables = environment(folder) | settings
         with (folder / "log").open("wb") as log:
             process = subprocess.Popen(command, cwd=folder, env=variables, stdout=log, stderr=log)
         request = urllib.request.Request(url, headers={"Authorization": f"Bearer {TOKEN}"})
@@ -79,7 +78,8 @@ def _started(command: Sequence[str | Path], url: str) -> Iterator[Server]:
 def _serve() -> contextlib.AbstractContextManager[Server]:
     port = free_port()
     url = f"http://127.0.0.1:{port + 1}/vgd/api/deployments"  # the later of its two APIs
-    return _started([VGD, "serve", "--port", str(port)], url)
+    command = [VGD, "serve", "--port", str(port)]
+    return _started(command, url, VGD_ADMIN_TOKEN=TOKEN, VGD_HTTP_PORT=str(free_port()))
 
 
 def _flow(number: int) -> list[dict[str, Any]]:
@@ -159,7 +159,7 @@ def _lab_costs(browser: Browser, *, has_extension: bool) -> tuple[float, float]:
     command.append("--ServerApp.tornado_settings={'page_config_data': {'buildCheck': False}}")
     command.append("--LabApp.extension_manager=readonly")  # the default one contacts PyPI
     url = f"http://127.0.0.1:{port}"
-    with _started(command, f"{url}/api") as server, browser.new_page() as page:
+    with _started(command, f"{url}/api", JUPYTER_TOKEN=TOKEN) as server, browser.new_page() as page:
         page.goto(f"{url}/lab?token={TOKEN}")
         page.locator(".jp-LauncherCard", has_text="Flow Notebook").wait_for()
         page.wait_for_load_state("networkidle")
