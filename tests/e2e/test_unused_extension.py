@@ -7,6 +7,8 @@ from lab_driver import make_lab, open_lab
 from patience import PATIENCE_S
 from playwright.sync_api import expect
 
+from vgd_kernel.services.revisions import RevisionStore
+
 MODULE_LIST = """
 import sys
 from jupyter_server.base.handlers import APIHandler
@@ -39,6 +41,9 @@ def test_a_page_and_ordinary_files_do_not_load_the_platform(page, tmp_path, end)
     lab.extensions["module_list"] = True
     lab.environment = {k: v for k, v in lab.environment.items() if not k.startswith("VGD_")}
     lab.environment |= {"PYTHONPATH": str(tmp_path), "VGD_STATE_DIR": str(tmp_path / "vgd")}
+    revisions = RevisionStore(tmp_path / "vgd" / "revisions.sqlite")
+    (lab.root / "old.flow.json").write_text("[]")
+    revisions.commit(str(lab.root / "old.flow.json"), [], message="first", author="ada", now=0)
     lab.start()
     try:
         open_lab(page, lab)
@@ -51,9 +56,12 @@ def test_a_page_and_ordinary_files_do_not_load_the_platform(page, tmp_path, end)
             data = {"type": "file", "format": "text", "content": "[1, 2]"}
             api.put("data.json", json=data).raise_for_status()
             api.patch("00_first_flow.ipynb", json={"path": "notes.ipynb"}).raise_for_status()
+            api.patch("old.flow.json", json={"path": "new.flow.json"}).raise_for_status()
         assert heavy_modules(lab) == []
+        assert revisions.paths() == (str(lab.root / "new.flow.json"),)
 
         assert lab.fetch("vgd/api/jobs")["jobs"] == []
         assert "vgd_kernel.features.jobs.server" in heavy_modules(lab)
     finally:
+        revisions.close()
         end(lab)

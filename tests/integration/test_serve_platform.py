@@ -128,14 +128,14 @@ def test_jobs_and_deployments_of_a_folder_are_those_of_the_process_that_is_alway
         lab.close()
 
 
-def test_the_process_for_jobs_and_deployments_is_restarted_after_it_exits(folder):
-    with always_up(folder) as served, Client(served.api, TOKEN) as client:
+def test_the_process_for_jobs_and_deployments_is_restarted_after_it_exits(tmp_path):
+    with always_up(tmp_path) as served, Client(served.api, TOKEN) as client:
         assert client.deployments() == []
         (child,) = psutil.Process(served.process.pid).children()
         child.terminate()
         served.next_line("exited with code 0")
         served.next_line("Jobs and deployments: ")
-        assert is_announced(folder.resolve())
+        assert is_announced(tmp_path.resolve())
 
 
 def test_a_server_with_users_warns_that_its_admin_api_has_no_login(tmp_path):
