@@ -33,6 +33,7 @@ import cost.command
 import engine.command
 import jobs.command
 import kube.command
+import live_pages.command
 import mesh.command
 import micro.command
 import nodered.parts
@@ -80,6 +81,7 @@ GOALS = {
     "backup": backup.command,
     "tables": tables.command,
     "fixed cost": cost.command,
+    "live pages": live_pages.command,
 }
 """What rows with goals are about, to what names its parts."""
 PARTS = (
