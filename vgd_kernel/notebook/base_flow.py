@@ -114,7 +114,7 @@ class BaseFlow(FlowDocument):
         self._marimo_cell = MarimoCell.current()
         self.name = name
         self.path = None
-        self.registry = registry or installed()
+        self.registry = registry or _local_types(self)
         self._placed: set[str] = set()  # IDs that `add` placed and that have not moved
         self._run: LiveRun | None = None
         self._returned_run: LiveRun | None = None  # it follows the canvas's Run
@@ -1231,3 +1231,13 @@ def _messages(output: Any) -> list[Message]:
             'example, use {"payload": value}.'
         )
     return messages
+
+
+def _local_types(document: FlowDocument) -> Registry:
+    """Return the installed types, with the community nodes in the folder of a new flow."""
+    try:
+        notebook = notebook_elsewhere()
+        folder = notebook.parent if notebook else Path.cwd()
+    except FileNotFoundError:  # the working directory was deleted
+        return installed()
+    return installed().in_folder(folder, document)

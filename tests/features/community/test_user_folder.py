@@ -8,6 +8,7 @@ import subprocess
 import pytest
 from npm_registry import FORM, NODE
 
+from vgd_kernel import Flow
 from vgd_kernel.features.community.installed import community_types, palette_manager
 from vgd_kernel.features.community.user_settings import PackageRules
 from vgd_kernel.model.checks.validation import unknown_type
@@ -49,6 +50,15 @@ async def test_a_folder_has_the_nodes_that_node_red_would_load(make_palette, tmp
     assert "lacks" in manager.answer("form", {"packages": ["nodes/a.js", "e"]})
     assert [package["name"] for package in manager.answer("list", {})["packages"]] == ["d"]
     assert manager.answer("remove", {"name": "d"})["packages"] == []
+
+
+async def test_the_builder_finds_the_packages_beside_its_flow(tmp_path, monkeypatch):
+    write_node(tmp_path / "node_modules/ui-base", as_package=True)
+    assert Flow().registry.get("ui-base") is None
+    monkeypatch.chdir(tmp_path)
+    flow = Flow()
+    assert flow.add("ui-base").entry["type"] == flow.ui_base().entry["type"] == "ui-base"
+    assert Flow("confined", [{"id": "s", "type": "sandbox"}]).registry.get("ui-base") is None
 
 
 @pytest.mark.integration
