@@ -10,6 +10,7 @@ import pytest
 from model_server import Call, ModelServer
 from patience import PATIENCE_S
 from waiting import wait_until
+from websockets.sync.client import connect
 
 from vgd_kernel import Flow, equipment
 from vgd_kernel.model import installed
@@ -22,6 +23,9 @@ def unpack(tmp_path, monkeypatch):
     """Returns the flow of a starter, with its files in the current folder."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("VGD_STATE_DIR", str(tmp_path / ".state"))
+    monkeypatch.setenv("VGD_HTTP_PORT", "0")
+    # the services of this process may have been made with another port
+    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
 
     def make(name):
         starter = starters()[name]
@@ -42,15 +46,32 @@ def first(run, node):
         messages.close()
 
 
-def wait_for_page(folder, text, meanwhile=lambda: None):
+def port_of(flow):
+    answer = flow.inspection.questions.answer("run.http", {})
+    return engine_loop().wait(answer, timeout_s=None)["port"]
+
+
+def wait_for_page(folder, text):
     def is_there():
         pages = folder.glob("[!.]*.report.html")  # a hidden one is still being written
-        if any(text in page.read_text("utf-8") for page in pages):
-            return True
-        meanwhile()
-        return False
+        return any(text in page.read_text("utf-8") for page in pages)
 
     wait_until(is_there, f"a report with {text!r}", every_s=0.5)
+
+
+def wait_for_live_page(flow, text, meanwhile=lambda: None):
+    """Wait until a new viewer sees a text, and return the kinds of the page's tiles."""
+    url = f"ws://127.0.0.1:{port_of(flow)}{flow['page'].entry['url']}/socket"
+
+    def kinds():
+        with connect(url, proxy=None) as socket:
+            socket.send("{}")
+            _hello, frame = socket.recv(PATIENCE_S), socket.recv(PATIENCE_S)
+        if text not in frame:
+            return meanwhile()
+        return [tile["kind"] for row in json.loads(frame)["view"]["rows"] for tile in row["tiles"]]
+
+    return wait_until(kinds, f"a live page with {text!r}", every_s=0.5)
 
 
 @pytest.mark.parametrize("name", starters())
@@ -71,11 +92,13 @@ def test_the_sensor_raises_an_alarm(unpack):
     flow["pace"].set(rate="100")
     with flow.run() as run:
         assert first(run, "alarm") == "Alarm: 117.8 is above the limit"
+        assert wait_for_live_page(flow, "Alarm: ") == ["number", "figure", "text"]
 
 
 def test_the_dashboard_follows_its_file(unpack, tmp_path):
-    with unpack("dashboard").run():
-        wait_for_page(tmp_path, "Oceania")
+    flow = unpack("dashboard")
+    with flow.run():
+        wait_for_live_page(flow, "Oceania")
         data = tmp_path / "starter-data/gapminder.csv"
         changed = data.read_bytes().replace(b"Oceania", b"Pacific")
 
@@ -83,18 +106,14 @@ def test_the_dashboard_follows_its_file(unpack, tmp_path):
             with data.open("r+b") as file:
                 file.write(changed)
 
-        wait_for_page(tmp_path, "Pacific<", save)
+        wait_for_live_page(flow, "Pacific<", save)
 
 
-def test_the_api_answers_and_refuses(unpack, monkeypatch):
-    monkeypatch.setenv("VGD_HTTP_PORT", "0")
-    # the services of this process may have been made with another port
-    monkeypatch.setattr("vgd_kernel.app.runtime_services", equipment.runtime_services.__wrapped__)
+def test_the_api_answers_and_refuses(unpack):
     flow = unpack("http-api")
     with flow.run() as run:
         years = first(run, "answer")
-        port = engine_loop().wait(flow.inspection.questions.answer("run.http", {}), timeout_s=None)
-        address = f"http://127.0.0.1:{port['port']}/countries"
+        address = f"http://127.0.0.1:{port_of(flow)}/countries"
         with urllib.request.urlopen(f"{address}/norway", timeout=PATIENCE_S) as answer:
             assert json.load(answer) == years
         with pytest.raises(urllib.error.HTTPError, match="404") as refusal:

@@ -1,5 +1,5 @@
 title: Dashboard
-summary: A page of charts and a table that refreshes whenever its data file changes.
+summary: A live page of charts and a table that refreshes whenever its data file changes.
 icon: chart
 extra: tables
 modules: [pyarrow, markdown_it]
@@ -9,7 +9,7 @@ nodes:
     type: comment
     name: A dashboard that refreshes automatically
     info: |
-      - Click **Open report** below the last node to view the dashboard.
+      - Click **Open page** in the toolbar to view the dashboard.
       - Edit and save `starter-data/gapminder.csv` to see it refresh.
       - **Deploy** keeps it running when you close this tab.
       - For sliders and buttons, add the package `@flowfuse/node-red-dashboard`.
@@ -48,4 +48,4 @@ nodes:
     x: 680
     y: 600
     wires: [[page]]
-  - {id: page, type: report, name: dashboard, title: The world in 2007, x: 940, y: 390}
+  - {id: page, type: report, name: dashboard, title: The world in 2007, url: /world, x: 940, y: 390}
