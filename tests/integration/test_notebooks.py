@@ -53,6 +53,14 @@ def test_a_table_is_labeled_and_two_prompts_are_compared(guide: Guide) -> None:
     assert results["types"] == ["Int64", "boolean"]
 
 
+def test_a_modbus_device_raises_an_alarm_on_the_page_of_an_edge_worker(guide: Guide) -> None:
+    assert guide.results("29_a_live_page") == {
+        "changes": ["Normal", "**Alarm:** the oven is above 200 °C."],
+        "worker": "line-1",
+        "tiles": ["number", "figure", "text"],
+    }
+
+
 def test_a_flow_of_node_red_answers_requests(guide: Guide) -> None:
     results = guide.results("03_from_node_red")
     assert results == {"best": "2019-12-30", "answered": 200, "missing": 404}

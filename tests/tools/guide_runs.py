@@ -54,11 +54,12 @@ PARAMETERS: dict[str, dict[str, Any]] = {
     "26_run_untrusted_code": {},
     "27_daily_loads": {},
     "28_label_a_table": {},
+    "29_a_live_page": {},
 }
 SERVED = (
     "00_first_flow", "04_data_and_plots", "05_on_workers", "06_schedules_and_workflows",
     "11_an_agent_that_asks", "13_the_mesh", "14_keep_it_healthy", "17_work_together",
-    "21_from_airflow", "24_notebook_workflows", "27_daily_loads",
+    "21_from_airflow", "24_notebook_workflows", "27_daily_loads", "29_a_live_page",
 )  # fmt: skip
 """Those that talk to the server. They take turns: some kill a worker, or list all jobs."""
 
@@ -105,6 +106,7 @@ class Guide:
         add_checks(self.folder)
         variables = whole_environment() | server_variables() | {"VGD_WORKERS": "2"}
         self.mailbox = until_the_end.enter_context(mail_server())
+        variables["VGD_HTTP_PORT"] = str(free_port())
         variables["VGD_MAIL_SERVER"] = self.mailbox.url
         self.server = HeadlessServer(HeadlessConfig(str(self.folder.resolve())), variables)
         until_the_end.callback(self.server.close)
@@ -134,6 +136,9 @@ class Guide:
         if name == "06_schedules_and_workflows":
             chat = f"mailto://127.0.0.1:{self.mailbox.port}?from=vgd@plant.example&to=chat@plant.example"
             parameters |= {"email_to": "team@plant.example", "webhook_url": chat}
+        if name == "29_a_live_page":
+            own["VGD_HTTP_PORT"] = str(free_port())  # of the worker that it starts
+            parameters |= {"port": free_port()}
         if name == "28_label_a_table":
             parameters |= {"model_url": self._model.url}
         async with asyncio.timeout(LIMIT_S):

@@ -194,6 +194,15 @@ def chat(page: Page) -> Locator:
     return output
 
 
+def live_page(page: Page) -> Locator:
+    """Show the page whose URL a deployment has printed."""
+    url = page.locator(".jp-OutputArea a[href*='/oven']").first.get_attribute("href")
+    tab = page.context.browser.new_page(viewport=VIEWPORT)
+    tab.goto(url)
+    expect(tab.locator(".chart .js-line")).to_be_attached()
+    return tab.locator("main")
+
+
 def launcher(page: Page) -> Locator:
     """Show the launcher."""
     if not page.locator(".jp-Launcher").count():
@@ -256,6 +265,7 @@ PICTURES = (
     Picture("26_run_untrusted_code", "sandboxed.run()", data_panel("add up", "errors")),
     Picture("27_daily_loads", "job.run()", side_bar("jobs")),
     Picture("28_label_a_table", "tickets.classify(", form("label")),
+    Picture("29_a_live_page", "changes = ", live_page),
 )
 
 
