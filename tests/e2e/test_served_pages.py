@@ -3,7 +3,9 @@
 import os
 import re
 from contextlib import closing
+from urllib.parse import urlsplit
 
+import nbformat
 import pytest
 from axe import AXE
 from hub_driver import EXAMPLE, Hub, Person
@@ -287,3 +289,85 @@ flow"""
     frame.get_by_role("button", name="Submit").click()
     expect(frame.get_by_role("cell")).to_have_text("South")
     picture(page, "open-form")
+
+
+SALES = """import vgd_kernel as vgd
+assert region != "Atlantis", "private_code"
+vgd.output("sales.csv").write_text(f"{region},{weeks}")
+print(region, weeks * 7, detailed, day)"""
+
+
+def write_sales(folder):
+    source = 'region = "North"\nweeks: int = 1\ndetailed = False\nday = "2024-01-31"'
+    parameters = nbformat.v4.new_code_cell(source, metadata={"tags": ["parameters"]})
+    kernel = {"name": "python3", "display_name": "Python", "language": "python"}
+    cells = [parameters, nbformat.v4.new_code_cell(SALES)]
+    file = folder / "sales_form.ipynb"
+    nbformat.write(nbformat.v4.new_notebook(cells=cells, metadata={"kernelspec": kernel}), file)
+    return file
+
+
+def run_sales(page):
+    page.get_by_label("Region").fill("<b>South</b>")
+    page.get_by_label("Detailed").select_option("Yes")
+    page.get_by_label("Weeks").fill("2.5")
+    page.keyboard.press("Enter")
+    expect(page.get_by_text("Enter an integer.")).to_be_visible()
+    page.get_by_label("Weeks").fill("2")
+    page.keyboard.press("Enter")
+    expect(page.get_by_role("progressbar")).to_be_visible()
+    expect(page).to_have_url(re.compile(r"#\w+"))
+    page.reload()
+    expect(page.get_by_role("status")).to_have_text("Done.")
+    expect(page.get_by_label("Weeks")).to_have_value("2")
+    report = page.frame_locator("iframe").locator("main")
+    expect(report).to_have_text("<b>South</b> 14 True 2024-01-31")
+    assert report.evaluate("() => window.origin") == "null"
+    assert "token" not in report.evaluate("() => document.baseURI + document.referrer")
+    with page.expect_download() as download:
+        page.get_by_role("button", name="sales.csv").press("Enter")
+    assert download.value.path().read_text() == "<b>South</b>,2"
+
+
+@pytest.mark.shared
+def test_a_job_has_a_form_that_shows_its_report_or_a_plain_error(lab, phone):
+    with Client(lab.url, lab.token) as client:
+        job = client.create_job(write_sales(lab.root).name)["id"]
+        phone.goto(f"{client.form_url(job)}?token={lab.token}")
+        run_sales(phone)
+        check_look(phone, "job-form")
+        phone.get_by_label("Region").fill("Atlantis")
+        phone.keyboard.press("Enter")
+        failure = re.compile(r"^The run failed. Ask the owner of this job. Reference: \w{16}$")
+        expect(phone.get_by_role("status")).to_have_text(failure)
+        expect(phone.locator("iframe")).to_have_count(0)
+        client.remove_job(job)
+
+
+def test_a_hub_shows_the_form_of_a_notebook_to_those_who_may_run_it(hub, page):
+    with closing(Person(hub, "ada")) as ada, ada.space() as owner:
+        owner.jobs()  # starts the space, which creates its folder
+        job = owner.create_job(write_sales(hub.folder / "homes" / "ada").name)["id"]
+        url = hub.url + urlsplit(owner.form_url(job)).path  # the example names another port
+        log_in(page, url, "ben")
+        expect(page.get_by_text("not shared with you (ben)")).to_be_visible()
+        owner.share("job", job, "ben")
+        page.reload()
+        expect(page.get_by_text("requires the jobs:run permission")).to_be_visible()
+
+        owner.share("job", job, "ben", "run")
+        page.goto(f"{hub.url}/services/vgd/")
+        page.get_by_role("link", name="Open its form").click()
+        run_sales(page)
+        assert page.evaluate("window.origin") == "null"
+        check_look(page, "hub-job-form")
+
+        # neither a cookie nor the ticket of another job starts a run
+        body = {"entries": {}}
+        headers = {"X-VGD-Ticket": page.locator("body").get_attribute("data-ticket")}
+        assert page.request.post(f"{url}/form", data=body).status == 401
+        assert page.request.post(f"{url}0/form", data=body, headers=headers).status == 401
+        owner.withdraw(["job"], job)
+        page.get_by_role("button", name="Submit").click()
+        expect(page.get_by_role("status")).to_contain_text("not shared with you (ben)")
+        assert [run["cause"] for run in owner.runs(job)] == ["asked by ben"]

@@ -78,7 +78,16 @@ export class Hub extends SideStore<HubFacts> {
 
   /** The address of a deployment's live reports and forms. */
   pagesOf(space: string, deployment: string): string {
-    return this.reportOf(space, deployment).replace(/reports(?=\/[^/]+\/[^/]+$)/, 'pages');
+    return this.besideReports('pages', space, deployment);
+  }
+
+  /** The address of the form that runs a job. */
+  formOf(space: string, job: string): string {
+    return this.besideReports('forms', space, job);
+  }
+
+  private besideReports(route: string, space: string, name: string): string {
+    return this.reportOf(space, name).replace(/reports(?=\/[^/]+\/[^/]+$)/, route);
   }
 }
 

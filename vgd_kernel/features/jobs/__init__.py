@@ -16,7 +16,7 @@ folder, with the executed copy, the log and the results.
 - Notifications: `notifier` chooses and writes them, `delivery` sends them.
 - `metrics` and `samples`: the metrics of jobs, which the monitoring feature polls.
 - `histories`: the folders in which runs store what each node did, and their retention.
-- `run_report` and `run_page`: the report of a run.
+- `run_report` and `run_page`: the report of a run. `run_form`: the form that starts one.
 - `scheduler_adapter`: runs the jobs of jupyter-scheduler's form.
 - `exporting`: a workflow as code for Apache Airflow or Argo Workflows.
 - `nodes`: *notebook*, *job*, *send email* and *notify*. The last two share `mail` and
@@ -43,6 +43,7 @@ FEATURE = Feature(
         "notebook.flow_methods",
         "notebook.job_runs",
         "notebook_secrets",
+        "routes.form_page",
         "routes.report_page",
         "run_history.graph",
         "run_history.indexing",

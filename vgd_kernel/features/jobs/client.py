@@ -227,6 +227,12 @@ class JobCalls(BaseClient):
             "GET", url_path("jobs", job, "report"), params=query, wait_s=PRINTING_S
         ).content
 
+    def form_url(self, job: str) -> str:
+        """Return the URL of the form that runs a job with other parameters."""
+        return str(
+            self._call("GET", url_path("jobs", job, "form"), params={"format": "link"})["url"]
+        )
+
     def report_url(self, job: str, run: str = "") -> str:
         """Return the URL of a job's latest report, or of a specific run's report."""
         return str(

@@ -18,6 +18,7 @@ from typing import Any
 from vgd_kernel.features.jobs.approvals import Approvals
 from vgd_kernel.features.jobs.model import FileTrigger, Job, JobRun, Progress, TimeTrigger
 from vgd_kernel.features.jobs.running import JobRunner
+from vgd_kernel.features.jobs.running.flow_parameters import STARTING, read_flow, secret_parameters
 from vgd_kernel.features.jobs.running.folder import (
     FILLS_VARIABLE,
     LOG,
@@ -29,7 +30,12 @@ from vgd_kernel.features.jobs.running.folder import (
     warning_of,
 )
 from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
-from vgd_kernel.features.jobs.running.parameters import NOT_FOR_TIMES, TargetError, due_value
+from vgd_kernel.features.jobs.running.parameters import (
+    NOT_FOR_TIMES,
+    Parameter,
+    TargetError,
+    due_value,
+)
 from vgd_kernel.features.jobs.running.results import notebook_results, read_results
 from vgd_kernel.features.jobs.running.targets import kind_of, read_parameters
 from vgd_kernel.features.jobs.running.written import WRITTEN
@@ -80,6 +86,22 @@ class RunLauncher:
             with contextlib.suppress(TargetError):  # the run reports it
                 source = stack.enter_context(self._approved_copy(job))
             return self._checks.values(job, arguments, source)
+
+    def form_parameters(self, job: Job) -> dict[str, Parameter]:
+        """Return the parameters that the job's author has declared or set, except credentials.
+
+        Raises:
+            TargetError: The target cannot be read.
+        """
+        with self._approved_copy(job) as source:
+            path = source or self._checks.path(job.target)
+            declared = read_parameters(path) or {}
+            omitted = {name for name, each in STARTING.items() if declared.get(name) is each}
+            if kind_of(path) == "flow":
+                omitted |= secret_parameters(read_flow(path).entries())
+        for name in job.parameters:
+            declared.setdefault(name, Parameter(name, None, ""))
+        return {name: each for name, each in declared.items() if name not in omitted}
 
     def event_value(self, job: Job, value: Any) -> Any:
         """Return a trigger's value, or a reference if it has a secret or a secret's name."""

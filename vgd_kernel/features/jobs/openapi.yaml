@@ -153,6 +153,89 @@ paths:
         "403": {$ref: "#/components/responses/Refused"}
         "404": {$ref: "#/components/responses/Refused"}
         "503": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/form:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+    get:
+      summary: Get the form that runs a job.
+      operationId: getRunForm
+      x-permission: jobs:read
+      parameters:
+        - {name: format, in: query, schema: {enum: [page, fields, link], default: page}, description: "Return the page, its title and fields (which requires jobs:run), or its shareable URL."}
+        - {name: run, in: query, schema: {type: string}, description: The ID of a run whose values fill the fields.}
+      responses:
+        "200":
+          description: The page, its fields or its URL.
+          content:
+            text/html: {schema: {type: string}}
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                properties:
+                  url: {type: string}
+                  title: {type: string}
+                  fields: {type: array, items: {type: object}}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
+    post:
+      summary: Run a job with the entries of its form.
+      operationId: submitRunForm
+      x-permission: jobs:run
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [entries]
+              additionalProperties: false
+              properties:
+                entries: {type: object, additionalProperties: {type: string}, description: The text of each field by name.}
+      responses:
+        "202":
+          description: The run is queued.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id]
+                additionalProperties: false
+                properties:
+                  id: {type: string}
+        "400": {$ref: "#/components/responses/Refused"}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "429": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
+  /jobs/{id}/form/{run}:
+    parameters:
+      - {$ref: "#/components/parameters/id"}
+      - {$ref: "#/components/parameters/run"}
+    get:
+      summary: Get the status of a run as its form shows it, without errors or code.
+      operationId: getFormRun
+      x-permission: jobs:read
+      responses:
+        "200":
+          description: The status.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [state, text]
+                additionalProperties: false
+                properties:
+                  state: {enum: [running, done, failed]}
+                  text: {type: string}
+                  fraction: {type: number}
+                  downloads: {type: array, items: {type: string}}
+                  has_report: {type: boolean}
+        "403": {$ref: "#/components/responses/Refused"}
+        "404": {$ref: "#/components/responses/Refused"}
+        "503": {$ref: "#/components/responses/Refused"}
   /jobs/{id}/sandbox:
     parameters:
       - {$ref: "#/components/parameters/id"}

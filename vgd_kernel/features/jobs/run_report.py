@@ -5,6 +5,7 @@ import hashlib
 import threading
 from collections.abc import Callable
 from pathlib import Path
+from typing import Literal
 from urllib.parse import quote
 
 from vgd_kernel.features.jobs.model import JobRun
@@ -133,7 +134,13 @@ def report_url(settings: ScheduleSettings, job: str, run: str = "") -> str:
     >>> report_url(ScheduleSettings(public_url="https://hub.example", space_name="@plant"), "a1")
     'https://hub.example/services/vgd/reports/@plant/a1'
     """
-    path = f"vgd/api/jobs/{job}/report"
+    url = page_url(settings, "report", job)
+    return f"{url}?run={run}" if run else url
+
+
+def page_url(settings: ScheduleSettings, page: Literal["report", "form"], job: str) -> str:
+    """Return the URL of one of a job's pages, which on a hub is behind the hub's login."""
+    path = f"vgd/api/jobs/{job}/{page}"
     if settings.space_name:
-        path = f"services/vgd/reports/{quote(settings.space_name, safe='@')}/{job}"
-    return f"{settings.public_url.rstrip('/')}/{path}{run and f'?run={run}'}"
+        path = f"services/vgd/{page}s/{quote(settings.space_name, safe='@')}/{job}"
+    return f"{settings.public_url.rstrip('/')}/{path}"

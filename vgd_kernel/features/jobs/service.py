@@ -32,7 +32,7 @@ from vgd_kernel.features.jobs.model import (
 from vgd_kernel.features.jobs.notifier import Notifier
 from vgd_kernel.features.jobs.preview import Calendar, Preview, describe, preview
 from vgd_kernel.features.jobs.running import JobRunner
-from vgd_kernel.features.jobs.running.parameters import date_format
+from vgd_kernel.features.jobs.running.parameters import Parameter, date_format
 from vgd_kernel.features.jobs.running.targets import kind_of
 from vgd_kernel.features.jobs.settings import ScheduleSettings
 from vgd_kernel.features.jobs.store.jobs import DueJob, JobFileTable, JobTable
@@ -511,6 +511,10 @@ class Schedule:
             FieldError: The target cannot be used.
         """
         return await asyncio.to_thread(self._validator.form, target)
+
+    async def form_parameters(self, job: Job) -> dict[str, Parameter]:
+        """Return the parameters of the form that runs a job, or raise `TargetError`."""
+        return await asyncio.to_thread(self._launcher.form_parameters, job)
 
     async def wait(self, run_id: str, *, timeout_s: float) -> None:
         await self._execution.wait(run_id, timeout_s=timeout_s)

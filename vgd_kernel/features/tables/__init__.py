@@ -46,6 +46,8 @@ FEATURE = Feature(
         "nodes._page.plotly_script",
         "nodes._step",
         "nodes.plot",
+        "pages.fields",
+        "pages.shell",
         "pdf",
         "preview",
         "stored_times",

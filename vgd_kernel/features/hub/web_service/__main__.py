@@ -16,6 +16,7 @@ from vgd_server.forwarding import Forwarder
 from vgd_kernel.features.hub.settings import HubSettings, SpaceSettings
 from vgd_kernel.features.hub.spaces.folder import spaces_folder
 from vgd_kernel.features.hub.web_service.admin_routes import hub_routes
+from vgd_kernel.features.hub.web_service.form_routes import form_routes
 from vgd_kernel.features.hub.web_service.gateway import routes
 from vgd_kernel.features.hub.web_service.owners import Owners
 from vgd_kernel.features.hub.web_service.periodic_tasks import PeriodicTasks
@@ -72,6 +73,7 @@ async def serve() -> None:
         [
             (re.escape(prefix) + "oauth_callback", HubOAuthCallbackHandler),
             *hub_routes(re.escape(prefix)),
+            *form_routes(re.escape(prefix)),
             *routes(re.escape(prefix)),
             *RELAY_ROUTES,
         ],

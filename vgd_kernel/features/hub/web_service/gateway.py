@@ -80,6 +80,9 @@ _PAGE = Template("""<!doctype html>
   {% else %}{{ share["title"] }}{% end %}</h2>
   <p>A {{ share["kind"] }} of {{ share["space"] }},
   shared by {{ share["by"] }} to {{ share["may"] }}.
+  {% if share["kind"] == "job" and share["may"] != "look" %}
+  <a href="forms/{{ url_escape(share["space"], False) }}/{{ share["name"] }}">Open its form</a>.
+  {% end %}
   {% if share["kind"] not in ("report", "page") %}
   It is under <i>Spaces</i> in JupyterLab's side bar.{% end %}</p>
 </section>
@@ -99,7 +102,7 @@ class SpacesHandler(HubHandler):
             self.finish(page_of(facts, self.hub_auth.hub_prefix) if is_page else facts)
 
 
-class _ProxyHandler(HubHandler):
+class ProxyHandler(HubHandler):
     """Base handler for requests that are forwarded to a space, for a member or a guest."""
 
     def space_permissions(self, space: str, user: User) -> frozenset[str]:
@@ -190,7 +193,7 @@ def _identity_headers(person: Person, place: ServerPlace) -> dict[str, str]:
     return {"Authorization": f"token {place.token}", HEADER: person.header()}
 
 
-class ReportHandler(_ProxyHandler):
+class ReportHandler(ProxyHandler):
     """``/reports/{space}/{job}``: the address of a report, behind the hub's log-in."""
 
     def set_default_headers(self) -> None:
@@ -213,7 +216,7 @@ class ReportHandler(_ProxyHandler):
         self.finish(no_report_page(self.error_text(kwargs)))
 
 
-class SpaceHandler(_ProxyHandler, websocket.WebSocketHandler):
+class SpaceHandler(ProxyHandler, websocket.WebSocketHandler):
     """``/spaces/{name}/vgd/api/...``: proxies HTTP and WebSockets to a space."""
 
     _space = ""

@@ -30,7 +30,7 @@ LOGIN_EXPIRED = 4401
 """The WebSocket close code that makes a page reload."""
 
 _PERMISSIONS = {"report": "deployments:read", "form": "deployments:run"}
-_POLICY = "sandbox allow-scripts allow-forms allow-downloads allow-popups; frame-ancestors 'none'"
+POLICY = "sandbox allow-scripts allow-forms allow-downloads allow-popups; frame-ancestors 'none'"
 _NOTICE = Template("""<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -81,7 +81,7 @@ class _PageHandler(HubHandler):
         return forwarder
 
     def set_default_headers(self) -> None:
-        self.set_header("Content-Security-Policy", _POLICY)
+        self.set_header("Content-Security-Policy", POLICY)
         self.set_header("Cache-Control", "no-store")
         self.set_header("X-Content-Type-Options", "nosniff")
 
@@ -172,17 +172,18 @@ class DocumentHandler(_PageHandler):
         return finished
 
 
-class _TicketHandler(_PageHandler):
-    async def user_of(self, visit: Visit) -> User | None:
-        """Return the user of a visit, unless they have lost their access to the service."""
-        user: User | None = await self.hub_auth.user_for_token(visit.token, sync=False)
-        if user is None or not self.hub_auth.check_scopes(self.hub_auth.access_scopes, user):
-            return None
-        return user
+async def user_of(handler: HubHandler, visit: Visit) -> User | None:
+    """Return the user of a visit, unless they have lost their access to the service."""
+    user: User | None = await handler.hub_auth.user_for_token(visit.token, sync=False)
+    if user is None or not handler.hub_auth.check_scopes(handler.hub_auth.access_scopes, user):
+        return None
+    return user
 
+
+class _TicketHandler(_PageHandler):
     async def redeem(self, ticket: str) -> tuple[Visit, User]:
         visit = self.tickets.visits.get(ticket)
-        if visit is None or (user := await self.user_of(visit)) is None:
+        if visit is None or (user := await user_of(self, visit)) is None:
             raise web.HTTPError(404, "This URL has expired. Reload the page.")
         return visit, user
 
@@ -235,7 +236,7 @@ class SocketHandler(_TicketHandler, websocket.WebSocketHandler):
 
     async def check_user(self) -> None:
         with contextlib.suppress(web.HTTPError):  # an unreachable hub revokes nothing
-            self._check(await self.user_of(self._visit))
+            self._check(await user_of(self, self._visit))
 
     def _check(self, user: User | None) -> None:
         if user is not None and self.may_open(self._visit, user, self._page["kind"]):

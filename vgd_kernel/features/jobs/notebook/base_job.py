@@ -229,6 +229,11 @@ class BaseJob:
         """The URL of the latest report, for anyone with access to the job or its report."""
         return self._server().report_url(self.id)
 
+    @property
+    def form_url(self) -> str:
+        """The URL of a form with the job's parameters, for anyone who may run the job."""
+        return self._server().form_url(self.id)
+
     def approve(self) -> None:
         """Approve the job's current files, including edits by users who cannot schedule jobs."""
         self._server().approve_job(self.id)

@@ -2,6 +2,7 @@
 
 import asyncio
 import mimetypes
+from collections.abc import Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -28,7 +29,42 @@ MAX_BYTES = 100_000_000
 """Limit for one file of a report; every server that forwards it holds it in memory."""
 
 
-class ReportHandler(VGDHandler):
+class JobPageHandler(VGDHandler):
+    """A route that browsers open, and that also has other formats than its page."""
+
+    def addresses(self) -> ScheduleSettings:
+        """Return the settings, with the request's URL if no public URL is set."""
+        settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
+        if settings.public_url or settings.space_name:
+            return settings
+        url = f"{self.request.protocol}://{self.request.host}{self.base_url}"
+        return settings.model_copy(update={"public_url": url})
+
+    def _format(self) -> str:
+        return str(self.get_query_argument("format", "page"))
+
+    def checked_format(self, formats: Sequence[str]) -> str:
+        requested = self._format()
+        if requested not in formats:
+            text = f"Unknown format {requested[:40]!r}. Use one of: {', '.join(formats)}."
+            raise BodyError(text, [{"field": "format", "text": "is unknown"}])
+        return requested
+
+    def set_default_headers(self) -> None:
+        super().set_default_headers()
+        self.set_header("Content-Type", "application/json")
+
+    def finish(self, *args: Any, **kwargs: Any) -> Any:
+        """Preserve the content type, also of a forwarded response."""
+        return super().finish(*args, set_content_type=self._headers["Content-Type"], **kwargs)
+
+    def get_login_url(self) -> str:
+        """Redirect browsers to the login page; other clients are refused."""
+        is_browser = "text/html" in self.request.headers.get("Accept", "")
+        return str(JupyterHandler.get_login_url(self) if is_browser else super().get_login_url())
+
+
+class ReportHandler(JobPageHandler):
     content_security_policy = POLICY
     sends_data = True
 
@@ -36,13 +72,10 @@ class ReportHandler(VGDHandler):
     async def get(self, id: str) -> None:
         """Return the report of the newest run that succeeded, or of the one that is named."""
         platform = await self.platform()
-        job, form = await platform[Schedule].get(id), self._format()
-        if form not in FORMATS:
-            text = f"Unknown format {form[:40]!r}. Use one of: {', '.join(FORMATS)}."
-            raise BodyError(text, [{"field": "format", "text": "is unknown"}])
+        job, form = await platform[Schedule].get(id), self.checked_format(FORMATS)
         named = self.get_query_argument("run", "")
         if form == "link":
-            self.answer({"url": report_url(self._addresses(), id, named)})
+            self.answer({"url": report_url(self.addresses(), id, named)})
             return
         runs = await platform[Schedule].runs(id)
         run = _chosen(job, runs, named)
@@ -66,34 +99,10 @@ class ReportHandler(VGDHandler):
             content = await asyncio.to_thread(report.pdf if form == "pdf" else report.page)
             self._download(f"{file_stem(job.name)}.{form}", content)
 
-    def _addresses(self) -> ScheduleSettings:
-        """Return the settings, with the request's URL if no public URL is set."""
-        settings: ScheduleSettings = self.settings["vgd_settings"]()[ScheduleSettings]
-        if settings.public_url or settings.space_name:
-            return settings
-        url = f"{self.request.protocol}://{self.request.host}{self.base_url}"
-        return settings.model_copy(update={"public_url": url})
-
-    def _format(self) -> str:
-        return str(self.get_query_argument("format", "page"))
-
     def _download(self, name: str, content: bytes) -> None:
         self.set_header("Content-Type", mimetypes.guess_type(name)[0] or "application/octet-stream")
         self.set_header("Content-Disposition", f"attachment; filename*=utf-8''{quote(name)}")
         self.finish(content)
-
-    def set_default_headers(self) -> None:
-        super().set_default_headers()
-        self.set_header("Content-Type", "application/json")
-
-    def finish(self, *args: Any, **kwargs: Any) -> Any:
-        """Preserve the content type, also of a forwarded response."""
-        return super().finish(*args, set_content_type=self._headers["Content-Type"], **kwargs)
-
-    def get_login_url(self) -> str:
-        """Redirect browsers to the login page; other clients are refused."""
-        is_browser = "text/html" in self.request.headers.get("Accept", "")
-        return str(JupyterHandler.get_login_url(self) if is_browser else super().get_login_url())
 
     def write_error(self, status_code: int, **kwargs: Any) -> None:
         """Show errors as HTML when the page was requested."""

@@ -19,7 +19,7 @@ _SCRIPTS = (
     _REPORT / "chart.js",
     _BROWSER / "report.js",
     _BROWSER / "form.js",
-    _BROWSER / "shell.js",
+    _BROWSER / "frame.js",
 )
 
 
@@ -31,12 +31,17 @@ class StaticFile:
     headers: dict[str, str]
 
 
+def page_html(connection: Path) -> tuple[str, str]:
+    """Return a page and its inline script. ``connection`` is the script that talks to a server."""
+    style = "".join(path.read_text("utf-8") for path in _STYLES)
+    script = "".join(path.read_text("utf-8") for path in (*_SCRIPTS, connection))
+    return (_BROWSER / "shell.html").read_text("utf-8").format(style=style, script=script), script
+
+
 @cache
 def document() -> StaticFile:
     """Return the HTML document, with its styles and scripts inline."""
-    style = "".join(path.read_text("utf-8") for path in _STYLES)
-    script = "".join(path.read_text("utf-8") for path in _SCRIPTS)
-    html = (_BROWSER / "shell.html").read_text("utf-8").format(style=style, script=script)
+    html, script = page_html(_BROWSER / "shell.js")
     digest = base64.b64encode(hashlib.sha256(script.encode()).digest()).decode()
     policy = (
         # Plotly's WebGL charts compile code

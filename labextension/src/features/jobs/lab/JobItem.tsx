@@ -14,6 +14,7 @@ import { Approval } from './Approval.js';
 import { Backfill } from './Backfill.js';
 import { ProgressBar } from './ProgressBar.js';
 import { Comparison } from './Comparison.js';
+import { FormLink } from './FormLink.js';
 import { ReportLink } from './ReportLink.js';
 import { Results } from './Results.js';
 import { Runs } from './RunItem.js';
@@ -25,7 +26,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
   const { name, target, problem, when, paused, next_run, last_run, owner } = job;
   const store = useJobsStore();
   const change = useChange(store);
-  const { jobs, permissions } = useJobs();
+  const { jobs, permissions, mayRun } = useJobs();
   const sharePage = useSharePage(store, 'job', job.id, permissions);
   const readable = when.replace(/(?<=^once at ).*(Z|[+-]\d\d:\d\d)$/, at =>
     dayText(Date.parse(at))
@@ -71,6 +72,7 @@ export function JobItem({ job }: { readonly job: Job }): JSX.Element {
         {target}
       </p>
       {last_run ? <ReportLink job={job.id} /> : null}
+      {mayRun ? <FormLink job={job.id} /> : null}
       {job.unapproved ? <Approval job={job} files={job.unapproved} change={change} /> : null}
       {job.watermarks ? <Watermarks job={job} change={change} /> : null}
       <Actions job={job} change={change} />

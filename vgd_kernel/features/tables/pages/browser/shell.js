@@ -8,10 +8,7 @@ const LOGIN_EXPIRED = 4401; // a hub closes the socket with this code
 const BASE = new URL(document.baseURI);
 BASE.pathname = BASE.pathname.replace(/\/?$/, '/');
 
-const byId = id => document.getElementById(id);
 const server = { plotly: '', clockOffset: 0 };
-const darkScheme = matchMedia('(prefers-color-scheme: dark)');
-const state = { view: null };
 let socket = null;
 let silentPings = 0;
 let renderRequest = 0;
@@ -64,9 +61,7 @@ function disconnect() {
 
 function reconnect() {
   disconnect();
-  const time = new Date().toLocaleTimeString();
-  byId('connection').textContent ||=
-    `No connection since ${time}. This page may be out of date. Reconnecting…`;
+  showLostConnection();
   setTimeout(connect, RETRY_MS * (0.5 + Math.random()));
 }
 
@@ -119,12 +114,6 @@ function render() {
   }
 }
 
-function showHeading({ title, introduction }) {
-  if (!isNew(byId('title'), [title, introduction])) return;
-  document.title = byId('title').textContent = title;
-  byId('introduction').innerHTML = introduction;
-}
-
 function askForPassword(prompt) {
   disconnect();
   state.view = null;
@@ -136,19 +125,14 @@ function askForPassword(prompt) {
   byId('password').select();
 }
 
-function followTheme() {
-  document.documentElement.dataset.theme = darkScheme.matches ? 'dark' : 'light';
-  renderSoon();
-}
-
 byId('login').onsubmit = event => {
   event.preventDefault();
   password = byId('password').value;
   connect();
 };
 byId('form').onsubmit = submitForm;
-darkScheme.onchange = followTheme;
 followTheme();
+darkScheme.addEventListener('change', renderSoon);
 setInterval(ping, PING_MS);
 setInterval(showAges, 1000);
 connect();
