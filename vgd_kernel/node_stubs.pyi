@@ -356,14 +356,14 @@ class _SharedMethods:
         Example: ``node.delay(timedelta(seconds=5)); node.delay(rate=10, per=timedelta(minutes=1))``
         """
     def embed(
-        self, /, answer_column: str = "vector", *, per_row: bool = False, column: str = "",
-        prompt: str = "", error_column: str = "", max_failed: float = 0.1, cache: bool = True,
-        embeddings: NodeRef | str | bool | Mapping[str, Any] = "", description: str | None = None,
-        disabled: bool | None = None, wait_for_inputs: bool | None = None,
-        retries: int | None = None, retry_delay_s: float | str | timedelta | None = None,
-        name: str = "", id: str | None = None, at: tuple[float, float] | None = None,
-        tab: NodeRef | str | None = None, raw: Mapping[str, Any] | None = None,
-        omit: Sequence[str] | None = None,
+        self, /, column: str = "", *, per_row: bool = False, prompt: str = "",
+        error_column: str = "", max_failed: float = 0.1, cache: bool = True,
+        embeddings: NodeRef | str | bool | Mapping[str, Any] = "", answer_column: str = "vector",
+        description: str | None = None, disabled: bool | None = None,
+        wait_for_inputs: bool | None = None, retries: int | None = None,
+        retry_delay_s: float | str | timedelta | None = None, name: str = "", id: str | None = None,
+        at: tuple[float, float] | None = None, tab: NodeRef | str | None = None,
+        raw: Mapping[str, Any] | None = None, omit: Sequence[str] | None = None,
     ) -> NodeRef:
         """Computes text embeddings: vectors that are close together for text with a similar meaning."""
     def evaluate(

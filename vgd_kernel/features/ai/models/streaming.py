@@ -263,6 +263,8 @@ def split_thinking(text: str) -> tuple[str, str]:
 
 def reasoning_of(message: Any) -> str:
     """Return the reasoning that a LangChain message has outside its text."""
+    if isinstance(message.content, str) and not message.additional_kwargs:
+        return ""
     fields = {**message.additional_kwargs, **message.additional_kwargs.get(EXTRAS, {})}
     for name in ("reasoning_content", "reasoning"):
         if isinstance(text := fields.get(name), str) and text:

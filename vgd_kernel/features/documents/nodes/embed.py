@@ -52,6 +52,7 @@ class Embed(RowNode):
         category="documents",
         color=COLOR,
         icon="vector",
+        positional=("column",),
         reaches="nothing",
         table_mode="per_row",
         modules=MODEL_MODULES,

@@ -99,8 +99,11 @@ class Adapter(Connection):
     ) -> AsyncGenerator[Any]:
         """Request the whole answer at once, which takes a fraction of a stream's CPU time."""
         if (body := self._body_without_stream(turns, parameters)) is not None:
-            url, headers = self._endpoint
-            response = await self.model.http_async_client.post(url, headers=headers, json=body)
+            empty = self._empty_request
+            request = type(empty)(
+                "POST", empty.url, headers=empty.headers, json=body, extensions=empty.extensions
+            )
+            response = await self.model.http_async_client.send(request)
             if not response.is_success:
                 raise StatusError(response.status_code, response.text, response)
             if "event-stream" not in response.headers.get("content-type", ""):
@@ -126,8 +129,8 @@ class Adapter(Connection):
         return {**payload, **further_fields}
 
     @cached_property
-    def _endpoint(self) -> tuple[Any, dict[str, str]]:
-        """The URL and headers, which the SDK would work out again for every request."""
+    def _empty_request(self) -> Any:
+        """The URL, headers and timeouts, which the SDK would work out again for every request."""
         sdk = self.model.root_async_client
         headers = {
             name: value
@@ -135,7 +138,10 @@ class Adapter(Connection):
             if isinstance(value, str) and not name.startswith("X-Stainless")  # the SDK's telemetry
         }
         headers["Authorization"] = f"Bearer {self.settings.key or NO_KEY}"
-        return sdk.base_url.join("chat/completions"), headers
+        url = sdk.base_url.join("chat/completions")
+        request = self.model.http_async_client.build_request("POST", url, headers=headers)
+        del request.headers["Content-Length"]
+        return request
 
     def _as_chunk(self, completion: Mapping[str, Any]) -> Any:
         if not completion.get("choices"):  # gateways report some errors with status 200
