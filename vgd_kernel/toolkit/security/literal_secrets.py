@@ -258,6 +258,8 @@ def _in_field(field: str, value: Any, replace: Replace) -> Any:
     def in_item(key: str, item: Any) -> Any:
         if key == "value" and field == "env" and row.get("type") == "cred":
             return _in_credentials(str(row.get("name")), item, replace)
+        if field == "params" and isinstance(item, str) and _is_secret_parameter(key, item):
+            return replace(key, item)
         name = ""
         if field in _NAMED_VALUES:
             name = _header_name(row) if key == "valueValue" else key
@@ -291,6 +293,13 @@ def _in_named_value(name: str, text: str, replace: Replace) -> str:
     return text.removesuffix(secret) + replace(name, secret)
 
 
+def _is_secret_parameter(name: str, value: str) -> bool:
+    """Return whether a query parameter holds a secret."""
+    is_key = name.lower() == "key" and len(value) >= _SHORTEST_KEY
+    is_named = is_key or is_named_secret(name, value) or _SIGNATURE.fullmatch(name)
+    return bool(is_named) and looks_secret(value)
+
+
 def _in_url(field: str, text: str, replace: Replace) -> str:
     if not _URL.fullmatch(text):
         return text
@@ -300,9 +309,7 @@ def _in_url(field: str, text: str, replace: Replace) -> str:
 
     def parameter(match: re.Match[str]) -> str:
         name, value = match[2], match[3]
-        is_key = name.lower() == "key" and len(value) >= _SHORTEST_KEY
-        is_named = is_key or is_named_secret(name, value) or _SIGNATURE.fullmatch(name)
-        return match[1] + replace(name, value) if is_named and looks_secret(value) else match[0]
+        return match[1] + replace(name, value) if _is_secret_parameter(name, value) else match[0]
 
     replaced = _PARAMETER.sub(parameter, _USER_INFO.sub(password, text))
     replaced = TOKEN.sub(lambda match: replace(field, match[0]), replaced)
