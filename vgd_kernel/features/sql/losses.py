@@ -25,6 +25,12 @@ _OTHERS = re.compile(r"YEAR|MONEY|BOOLEAN")
 _NUMBER = re.compile(r"\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*")
 _SINGLE = ("REAL", "FLOAT")
 _EXACT = {"double": "DOUBLE", "int64": "BIGINT$", "string": "TEXT|VARCHAR"}
+_LOSSLESS = {
+    "int64": ("BIGINT",),
+    "float64": ("DOUBLE", "DOUBLE PRECISION"),
+    "datetime64[us, utc]": ("TIMESTAMP WITH TIME ZONE",),
+}
+"""The stored types that hold every value of a pandas type, so that no cell needs a check."""
 _DIGITS = {"TIMESTAMP_S": 0, "TIMESTAMP_MS": 3}
 _REPLACED = (  # a type, the values that it replaces, and how
     ("AUTO_INCREMENT$", r"0(\.0)?$", "replaces 0 with the next number. Use other IDs"),
@@ -63,6 +69,8 @@ def losses(table: Any, types: Mapping[str, str], dialect: str) -> Iterator[str]:
 
 def _column_effects(column: Any, type: str, dialect: str) -> Iterator[str]:
     cells, dtype = _cells(column, type), str(getattr(column, "dtype", "")).lower()
+    if type in _LOSSLESS.get(dtype, ()):
+        return
     if _TEXT.match(type):
         if dialect != "mysql" and any(map(_is_whole_float, cells)):
             yield _ADDS_ZERO
