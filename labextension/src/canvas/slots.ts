@@ -12,6 +12,12 @@ export interface FormProps {
   readonly values: Draft;
 }
 
+export interface FormProviderProps extends FormProps {
+  /** The credentials that were typed into the form, and are not saved yet. */
+  readonly secrets: ReadonlyMap<string, string>;
+  readonly children: ReactNode;
+}
+
 export interface FormAdapterProps extends PartProps {
   /** Renders the fields of the node's type. */
   readonly Body: ComponentType<PartProps>;
@@ -61,7 +67,7 @@ export interface Slots {
   /** Below each node, after its metrics. */
   readonly nodeFooters: ComponentType<{ readonly id: string }>[];
   /** Around a form, to provide a context to its fields and footers. */
-  readonly formProviders: ComponentType<FormProps & { readonly children: ReactNode }>[];
+  readonly formProviders: ComponentType<FormProviderProps>[];
   /** In a flow that cells build, around the fields of a type, to change what they show or store. */
   readonly formAdapters: {
     readonly type: string;

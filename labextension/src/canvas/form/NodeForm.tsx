@@ -159,7 +159,7 @@ export function NodeForm(props: NodeFormProps): ReactNode {
   const provide = (inner: ReactNode): ReactNode =>
     SLOTS.formProviders.reduce(
       (children, Provider) => (
-        <Provider entry={entry} values={values}>
+        <Provider entry={entry} values={values} secrets={secrets}>
           {children}
         </Provider>
       ),

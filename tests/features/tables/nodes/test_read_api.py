@@ -124,6 +124,17 @@ def test_another_server_gets_no_credentials(api, is_redirect):
     assert (foreign["Authorization"], foreign["X-Tenant"]) == (None, None)
 
 
+def test_a_saved_flow_has_no_keys_and_still_sends_them(api):
+    flow, key = Flow(), "made+up/key-4711"
+    flow.read_api(f"{api.url}/link", token=TOKEN, token_header="X-Key", params={"api_key": key})
+    flow.save("load.flow.json")
+    text = Path("load.flow.json").read_text()
+    assert (TOKEN in text, key in text) == (False, False)
+    Flow.load("load.flow.json").run(wait=True)
+    first = api.requests[0]
+    assert (first["headers"]["X-Key"], first["query"]) == (TOKEN, {"api_key": key})
+
+
 def test_the_sandbox_checks_the_host_of_each_page(api):
     with orders_api() as other:
         api.script = {1: [(200, {"Link": f"<{other.url}>; rel=next"}, [])]}
@@ -160,6 +171,8 @@ def test_the_form_previews_the_first_page_once_after_consent(api):
     assert answer["result"]["columns"][-1]["name"] == "customer.zip"
     assert preview([url], records="typo")["problem"]["field"] == "records"
     assert len(api.requests) == 1
+    preview([url], credentials={"token": TOKEN})
+    assert api.requests[1]["headers"]["Authorization"] == f"Bearer {TOKEN}"
 
 
 def test_records_that_share_the_newest_value_are_delivered_once():

@@ -1,11 +1,11 @@
 /** Registers the column-aware form controls of table nodes, and the preview of their result. */
 
-import { createContext, useContext, type JSX, type ReactNode } from 'react';
+import { createContext, useContext, type JSX } from 'react';
 import { useServices } from '../../../canvas/context.js';
 import type { CanvasFeature } from '../../../canvas/features.js';
 import { FieldHintsContext, type Draft } from '../../../canvas/form/form.js';
-import type { FormProps, SaveScope } from '../../../canvas/slots.js';
-import { textOf, type Entry } from '../../../model/entry.js';
+import type { FormProviderProps, SaveScope } from '../../../canvas/slots.js';
+import { isObject, textOf, type Entry } from '../../../model/entry.js';
 import { builtinType } from '../../../model/palette.js';
 import { filterOf } from '../model/ruleFormulas.js';
 import { NO_PREVIEW } from '../model/tables.js';
@@ -27,10 +27,18 @@ function withRules(values: Draft): Draft {
   return filter ? { ...values, rules: filter.rules } : values;
 }
 
-function PreviewProvider(props: FormProps & { readonly children: ReactNode }): JSX.Element {
+/** Lets a preview use a token before the form is saved. */
+function withCredentials({ values, secrets }: FormProviderProps): Draft {
+  if (secrets.size === 0) return values;
+  const own = isObject(values['credentials']) ? values['credentials'] : {};
+  return { ...values, credentials: { ...own, ...Object.fromEntries(secrets) } };
+}
+
+function PreviewProvider(props: FormProviderProps): JSX.Element {
   const { palette } = useServices();
   const isFilter = builtinType(palette, props.entry.type) === 'filter rows';
-  const previewing = usePreview(props.entry, isFilter ? withRules(props.values) : props.values);
+  const values = withCredentials(props);
+  const previewing = usePreview(props.entry, isFilter ? withRules(values) : values);
   const preview = previewing?.preview ?? NO_PREVIEW;
   return (
     <PreviewingContext.Provider value={previewing}>
