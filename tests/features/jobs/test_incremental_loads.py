@@ -20,6 +20,7 @@ from vgd_kernel.features.jobs.running.runner import Runner
 
 pytestmark = [pytest.mark.integration, pytest.mark.asyncio]
 
+DAILY = {"kind": "cron", "cron": "0 6 * * *"}
 BUSY = (503, {"Retry-After": 0}, {"error": "Service Unavailable"})
 TROUBLE = """
 import os
@@ -86,7 +87,7 @@ async def test_after_ten_eventful_days_postgresql_holds_the_rows_of_the_api(
     new_orders(flow, api).sql(
         table="orders", if_exists="upsert", keys=["id"], engine="server", url=warehouse
     ).python(TROUBLE)
-    job = await create(schedule, flow, trigger={"kind": "cron", "cron": "0 6 * * *"})
+    job = await create(schedule, flow, trigger=DAILY)
     outage, rate_limit, no_rows, correction, crash = 2, 4, 5, 6, 8
 
     def stored():
@@ -124,18 +125,18 @@ async def test_after_ten_eventful_days_postgresql_holds_the_rows_of_the_api(
     assert api.requests[-1]["query"]["since"] == at(9)
 
 
-async def test_retries_and_runs_for_past_days_append_each_record_once(schedule, api, root):
+async def test_retries_and_backfills_append_each_record_once(schedule, api, root, finished):
     flow = Flow("load")
     new_orders(flow, api).write_table("orders.csv", append=True).python(TROUBLE)
-    job = await create(schedule, flow, retries={"times": 1, "delay_s": 0})
+    job = await create(schedule, flow, trigger=DAILY, retries={"times": 1, "delay_s": 0})
     api.orders = [order(1, at(1)), order(2, at(2))]
     api.script = {1: [(200, {}, {"orders": api.orders[:1]})]}  # the second appears before the retry
     (root / "crash").touch()
 
     run = await run_once(schedule, job)
     assert (run.state, run.attempt) == ("succeeded", 2), run.error
-    for day in ("2026-03-02", "2026-03-01"):
-        assert (await run_once(schedule, job, due_time=day)).state == "succeeded"
+    await schedule.backfills.start(job, "2026-03-01", "2026-03-02")
+    assert [each.state for each in await finished(schedule, job, 3)] == ["succeeded"] * 3
     assert list(pd.read_csv("orders.csv")["id"]) == [1, 2]
 
     await schedule.reset_watermarks(job.id)

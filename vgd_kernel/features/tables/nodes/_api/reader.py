@@ -54,11 +54,12 @@ class ApiReader:
         ctx.on_close(self._session.close)
         self._log: WatermarkLog | None = None
         self._advancing: set[str] = set()
+        self._failed_step = ""
         self._has_explained = False
         if node.since:
             with contextlib.suppress(PlatformError, KeyError):  # the run is not a job's
                 self._log = ctx.service(WatermarkLog)
-                self._ctx.on_any_error(self._hold_watermarks)
+                self._ctx.on_any_error(self._note_error)
 
     async def read(self, msg: Message) -> Message:
         """Return the message with the table. Nothing is sent unless every page has arrived."""
@@ -109,6 +110,7 @@ class ApiReader:
         self._explain_if_not_remembered()
         source = self._source_key(first, templates)
         self._advancing.add(source)
+        self._hold_after_error()
         start = watermarks.stored.get(source) or _initial_watermark(node, templates)
         window = Window(node.since, start, watermarks.proposed.get(source))
         records, extent = await self._all_records(_since(node, first, start), templates)
@@ -127,11 +129,14 @@ class ApiReader:
         text = redact(json.dumps([request.url, request.body, plain]))
         return digest([self._ctx.id, self._node.since, text])
 
-    def _hold_watermarks(self, failed: str, msg: Message | None) -> None:
+    def _note_error(self, failed: str, msg: Message | None) -> None:
+        self._failed_step = self._ctx.label_of(failed)
+        self._hold_after_error()
+
+    def _hold_after_error(self) -> None:
         """Keep the watermarks after any error: with a *catch* node, a failed write ends well."""
-        if self._log and self._advancing:
-            step = self._ctx.label_of(failed)
-            self._log.add(RunWatermarks(held=dict.fromkeys(self._advancing, step)))
+        if self._log and self._advancing and self._failed_step:
+            self._log.add(RunWatermarks(held=dict.fromkeys(self._advancing, self._failed_step)))
             self._advancing.clear()
 
     def _explain_if_not_remembered(self) -> None:

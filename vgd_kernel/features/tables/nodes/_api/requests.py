@@ -59,7 +59,9 @@ class Request:
             body = parent = copy.deepcopy(self.body or {})
             *parents, key = name.removeprefix(IN_BODY).split(".")
             for each in parents:
-                parent = parent.setdefault(each, {})
+                if not isinstance(parent.get(each), dict):  # such as "variables": null
+                    parent[each] = {}
+                parent = parent[each]
             parent[key] = value
             return replace(self, body=body)
         parts = urlsplit(self.url)
