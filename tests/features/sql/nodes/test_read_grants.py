@@ -5,7 +5,7 @@ from pathlib import Path
 import pytest
 from sql_nodes import Desk
 
-from vgd_kernel.features.sql.nodes.sql import Sql
+from vgd_kernel.features.sql.nodes import _access, _opening
 from vgd_kernel.features.sql.syntax import parsed_statements
 
 pytestmark = pytest.mark.integration
@@ -46,7 +46,8 @@ def test_vector_searches_and_unparsed_queries_run(desk):
 
 
 def test_a_write_that_is_not_refused_at_startup_fails_when_it_runs(desk, monkeypatch):
-    monkeypatch.setattr(Sql, "writes", lambda self: False)
+    for module in (_access, _opening):
+        monkeypatch.setattr(module, "writes", lambda node: False)
     own = "SELECT nextval('ids')" if desk.config["engine"] == "duckdb" else "VACUUM"
     for query in ("WITH x AS (SELECT 1) DELETE FROM log", "DROP TABLE notes", own):
         error = desk.ask(query, beside=READ)["error"]
