@@ -43,7 +43,7 @@ from vgd_kernel.settings import (
 from vgd_kernel.toolkit.js.sidecar import Sidecars
 from vgd_kernel.toolkit.python.garbage import without_collector
 from vgd_kernel.toolkit.runtime.notebook_variables import Variables
-from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices
+from vgd_kernel.toolkit.runtime.service_lookup import OptionalServices, ServiceMap
 from vgd_kernel.toolkit.security.confinement import Policy, Sandboxes, listed
 from vgd_kernel.toolkit.telemetry.tracing import Tracing
 
@@ -55,7 +55,8 @@ def runtime_services() -> Mapping[type, Any]:
 
 def deployment_services() -> Mapping[type, Any]:
     """Return the services of a worker or server, with this machine's policy for deployments."""
-    return {**runtime_services(), Policy: read_settings(Path.cwd()).sandbox.policy("deployments")}
+    policy = read_settings(Path.cwd()).sandbox.policy("deployments")
+    return ServiceMap({**runtime_services(), Policy: policy})
 
 
 @without_collector()  # it imports a part of the product's features
@@ -80,7 +81,7 @@ def make_services(settings: Settings) -> Mapping[type, Any]:
     }
     for part in parts_of(PRODUCT, "run_services"):
         services |= part.services(settings)
-    return services
+    return ServiceMap(services)
 
 
 class _FeatureServices:

@@ -60,6 +60,7 @@ if TYPE_CHECKING:
 Role = Literal[
     "calls tools", "tool", "conversation", "reply", "public", "input", "stream", "collector",
     "graph", "step output", "runs notebook", "combines inputs", "python code", "starts batches",
+    "writes prompts",
 ]  # fmt: skip
 """A behavior that a feature's node type declares to the core.
 
@@ -69,6 +70,7 @@ Role = Literal[
 - ``reply``: it answers a conversation, and is placed with the node that holds it.
 - ``public``: other people call it, so pins do not apply in its flow.
 - ``input``: `LiveRun.call` sends to it when the flow has no single *link in* or *inject* node.
+- ``writes prompts``: given a table, it makes the next model node ask about each row.
 - ``stream``: it is in the ``data`` category, but works on a stream of messages, not on one table.
 - ``collector``: when its field ``mode`` is ``collect``, it makes one result of several messages.
 - ``graph``: it runs other nodes as its steps, which are placed with it

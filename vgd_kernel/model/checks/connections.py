@@ -18,7 +18,7 @@ from vgd_kernel.model.errors import Problem
 from vgd_kernel.model.fields import has_environment
 from vgd_kernel.model.flow import FlowDocument, strings_in
 from vgd_kernel.model.node import config_references
-from vgd_kernel.model.registry import entry_name, has_type, mention
+from vgd_kernel.model.registry import entry_name, has_role, has_type, mention
 
 DEPTH = 50
 """The number of nodes that a type is traced back through before it counts as unknown."""
@@ -348,7 +348,7 @@ class _Types:
     def _follows_prompt(self, id: str) -> bool:
         document = self._view.document
         senders = (document.entry(each) for each in self._senders.get(id, ()) if each in document)
-        return any(has_type(sender, "prompt") for sender in senders)
+        return any(has_role(sender, "writes prompts") for sender in senders)
 
     def _find(self, id: str, name: str, depth: int) -> frozenset[str]:
         document = self._view.document

@@ -31,6 +31,12 @@ def find_service(services: Mapping[type, Any], protocol: type) -> Any:
     return service
 
 
+class ServiceMap(dict[type, Any]):
+    """Services in which a subscript also finds the optional ones. A copy needs `find_service`."""
+
+    __missing__ = find_service
+
+
 def service_finder(services: Mapping[type, Any]) -> Callable[[type], Any]:
     """Return the counterpart of ``ctx.service`` for a node that is examined outside a run."""
     return partial(find_service, services)

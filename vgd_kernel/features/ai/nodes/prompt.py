@@ -32,6 +32,7 @@ class Prompt(Node):
 
     spec = NodeSpec(
         type="prompt",
+        roles=("writes prompts",),
         category="ai",
         color=COLOR,
         icon="template",
