@@ -47,6 +47,8 @@ OTHER_FIELDS = {
     ("read table", "keep_types"), ("write table", "partition_by"),
     ("sandbox", "read"), ("sandbox", "write"), ("python environment", "files"),
     ("watch", "recursive"), ("websocket-client", "path"), ("websocket-listener", "path"),
+    ("form", "url"), ("report", "url"), ("read api", "records"), ("read api", "cursor_path"),
+    ("read api", "has_more_path"), ("read api", "next_path"), ("read api", "total_path"),
 }  # fmt: skip
 """Fields that only sound like it."""
 

@@ -329,7 +329,8 @@ describe('a scheduled flow', () => {
     await screen.findByText(/The flow is scheduled. Next run: .*6:00/);
     const timezone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
     expect(ask).toHaveBeenLastCalledWith('hosting.schedule', { cron: '0 6 * * *', timezone });
-    expect(screen.queryByTestId('schedule-dialog')).toBeNull();
+    // the notice can be rendered before the dialog closes
+    await vi.waitFor(() => expect(screen.queryByTestId('schedule-dialog')).toBeNull());
   });
 
   it('is scheduled at an interval', async () => {

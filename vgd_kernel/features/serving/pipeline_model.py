@@ -208,7 +208,7 @@ def _extract(content: bytes, folder: Path) -> None:
         }
 
     with zipfile.ZipFile(io.BytesIO(content)) as archive:
-        archive.extractall(folder, filter(is_model_file, archive.namelist()))
+        archive.extractall(folder, [name for name in archive.namelist() if is_model_file(name)])
     config = folder / "config.json"
     settings = json.loads(config.read_bytes(), object_hook=without_loaders)
     settings.pop("configuration_files", None)  # they would replace this one

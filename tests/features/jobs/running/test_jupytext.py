@@ -14,6 +14,8 @@ from vgd_kernel.features.jobs.running.notebook_parameters import read_notebook
 from vgd_kernel.features.jobs.running.parameters import TargetError
 from vgd_kernel.features.jobs.running.results import notebook_results
 
+pytestmark = pytest.mark.integration  # importing Jupytext asks pandoc for its version
+
 SCRIPT = """# %% tags=["parameters"]
 count = 1
 
@@ -33,7 +35,6 @@ def script(tmp_path, monkeypatch):
     return tmp_path / "load.py"
 
 
-@pytest.mark.integration
 def test_a_step_runs_it_with_parameters_and_leaves_a_notebook(script):
     flow = Flow()
     flow.notebook("load.py", parameters={"count": "4"})
