@@ -4,3 +4,5 @@
 `responses` finds its records, and `paging` derives the next request. `incremental` selects the new
 records for a job, and `table` makes a DataFrame of them. Only `requests` and `reader` do I/O.
 """
+
+HAS_NODES = False
