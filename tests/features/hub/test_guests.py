@@ -42,7 +42,11 @@ def test_who_may_look_and_who_is_a_viewer_change_nothing(kind):
     assert {PERMISSIONS[permission].action for permission in needed} == {"read"}
 
 
-@pytest.mark.parametrize("kind", KINDS)
+def test_a_shared_page_opens_no_route_of_its_deployment():
+    assert {path for _, path in open_routes("page", "edit")} == ABOUT_NOTHING
+
+
+@pytest.mark.parametrize("kind", [kind for kind in KINDS if kind != "page"])
 def test_each_level_opens_more_than_the_one_before(kind):
     look, run, edit = (open_routes(kind, may).keys() for may in ("look", "run", "edit"))
     assert look < run < edit
