@@ -6,6 +6,7 @@ Also has `LocalUsers`, a username and password login for any Jupyter server with
 import asyncio
 import base64
 import binascii
+import contextlib
 import gc
 import getpass
 import hashlib
@@ -107,8 +108,10 @@ class ParentLogHandler(logging.Handler):
 
     def emit(self, record: logging.LogRecord) -> None:
         fields = {"logger": record.name, "level": record.levelno, "text": self.format(record)}
-        sys.stdout.write(json.dumps(fields | dict(fields_of(record))) + "\n")
-        sys.stdout.flush()
+        # The parent may be gone, and an error here would abort the shutdown that follows.
+        with contextlib.suppress(OSError):
+            sys.stdout.write(json.dumps(fields | dict(fields_of(record))) + "\n")
+            sys.stdout.flush()
 
 
 class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no types here
@@ -143,8 +146,9 @@ class HeadlessApp(ServerApp):  # type: ignore[misc]  # jupyter_server has no typ
         gc.freeze()
         gc.set_threshold(10_000)  # each round of metrics replaces thousands of objects
         gc.enable()
-        sys.stdout.write(json.dumps({"url": self.connection_url}) + "\n")
-        sys.stdout.flush()
+        with contextlib.suppress(OSError):  # the parent has exited during the start
+            sys.stdout.write(json.dumps({"url": self.connection_url}) + "\n")
+            sys.stdout.flush()
         loop = asyncio.get_running_loop()
         threading.Thread(target=self._end_with_owner, args=(loop,), daemon=True).start()
 
